@@ -34,6 +34,7 @@ export { planRecovery, RECOVERY_MARGIN, recover } from "./disk/recovery.ts";
 export { type RecoveryIntent, RecoveryIntentFile } from "./disk/recovery-intent.ts";
 export { readSurvivor, type Survivor } from "./disk/survivor.ts";
 export type { AppliedListener } from "./log/applied-log.ts";
+export { PendingRequests } from "./log/pending-requests.ts";
 export { RequestIds } from "./log/request-ids.ts";
 export { Member, type MemberEvents, type MemberStatus } from "./member.ts";
 export { peerServices } from "./peer-services.ts";

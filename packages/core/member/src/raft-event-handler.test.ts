@@ -9,7 +9,7 @@ import { RaftEventHandler } from "./raft-event-handler.ts";
 import { recordLog } from "./testing/fakes.ts";
 
 test("a leader promotes its lessor once per term, even if more empty entries follow", () => {
-  const loop = { term: 3 };
+  const loop = { term: 3, requeueLost: () => {} };
   const leadership = { isLeader: true };
   let startsCount = 0;
   const parts = {

@@ -30,6 +30,8 @@ export class RaftEventHandler implements EffectLoopEvents {
 
   /** The last term whose first entry was applied while that term was current. */
   #startedTerm = -1;
+  /** The term of the last applied entry or snapshot. */
+  #appliedTerm = 0;
   /** The current leader, or 0 for none. */
   #leaderId = 0n;
 
@@ -65,14 +67,20 @@ export class RaftEventHandler implements EffectLoopEvents {
     if (outcome.raiseNoSpace) duties.alarms.raiseNoSpace();
     if (outcome.compaction !== null) background.compactions.wake();
     if (outcome.confChange !== null) this.#onConfChange(outcome, entry, outcome.confChange);
+    if (entry.Term > this.#appliedTerm) this.#onTermApplied(entry.Term);
     // A term's first entry is empty, but raft also replaces a rejected conf change with an empty
     // entry.
     const isEmpty = entry.Type === raftpb.EntryType.EntryNormal && entry.Data === null;
     if (!isEmpty || entry.Term !== loop.term || entry.Term === this.#startedTerm) return;
     this.#startedTerm = entry.Term;
     if (leadership.isLeader) this.#onLeading();
-    this.#metrics.proposalsFailed.add(waiters.failOrphaned());
+    waiters.failOrphaned();
     this.#parts.membership.failOrphaned();
+  }
+
+  #onTermApplied(term: number): void {
+    this.#appliedTerm = term;
+    this.#parts.loop.requeueLost(term);
   }
 
   batchApplied(durationMs: number): void {
@@ -119,7 +127,7 @@ export class RaftEventHandler implements EffectLoopEvents {
   leaderChanged(leaderId: bigint): void {
     const { duties, failover, leadership, leases, store, transfer } = this.#parts;
     const wasLeader = leadership.isLeader;
-    // A follower's proposals survive a leadership transfer, because the old leader forwards them.
+    // Unbound proposals survive a leadership transfer, because the old leader relays them.
     const isLost = wasLeader || leadership.hasLeaderTimedOut || failover.isRecent;
     if (this.#leaderId !== 0n && isLost) this.#markOrphaned();
     this.#logLeaderChange(leaderId);
@@ -140,7 +148,7 @@ export class RaftEventHandler implements EffectLoopEvents {
 
   #markOrphaned(): void {
     const { loop, membership, waiters } = this.#parts;
-    waiters.markOrphaned(loop.queuedProposalIds);
+    waiters.markOrphaned();
     membership.markOrphaned(loop.queuedChangeIds);
   }
 
@@ -203,6 +211,15 @@ export class RaftEventHandler implements EffectLoopEvents {
     return this.#parts.links.proposalCapacityOf(leaderId);
   }
 
+  mayHaveGo(): boolean {
+    const { releases } = this.#parts;
+    return releases.mayHaveGo || releases.mayHaveGoBefore37;
+  }
+
+  isBehind(): boolean {
+    return this.#parts.leadership.isolation.state === "behind";
+  }
+
   rejected(requestIds: readonly bigint[]): void {
     this.#parts.proposer.rejected(requestIds);
   }
@@ -231,6 +248,8 @@ export class RaftEventHandler implements EffectLoopEvents {
     links.replaced();
     duties.publication.storeReplaced();
     this.#onMembersChanged();
+    this.#parts.waiters.forbidResubmission();
+    this.#onTermApplied(snapshot.term);
   }
 
   failed(error: unknown): void {

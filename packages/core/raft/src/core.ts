@@ -237,11 +237,10 @@ export class Core {
     ) {
       // The caller sets the term, because it may differ from the local term.
       if (message.term === 0) throw new AssertionError("a vote message needs a term");
-    } else {
+    } else if (type !== MessageType.MsgProp) {
+      // A proposal keeps its term, which is 0 unless it is bound.
       if (message.term !== 0) throw new AssertionError("only vote messages come with a term");
-      if (type !== MessageType.MsgProp && type !== MessageType.MsgReadIndex) {
-        message.term = this.term;
-      }
+      if (type !== MessageType.MsgReadIndex) message.term = this.term;
     }
     if (isGatedType(type)) {
       this.messagesAfterAppend.push(message);

@@ -197,14 +197,16 @@ export class RawNode {
    * Proposes entries atomically. The byte arrays are retained. Returns null if the entries were
    * appended or forwarded to the leader; they may still be lost in a leader change. Returns
    * "dropped" if they are definitely not in any log.
+   * @param isBound - whether a forwarded proposal carries the current term, so that only this term's
+   *   leader accepts it. Go's Raft library does not expect that.
    */
-  propose(datas: readonly Uint8Array[]): StepRejection | null {
+  propose(datas: readonly Uint8Array[], isBound = false): StepRejection | null {
     assert(datas.length > 0, "a proposal without entries");
     const entries: Entry[] = [];
     for (let i = 0; i < datas.length; i++) {
       entries.push(createEntry(EntryType.EntryNormal, datas[i]!));
     }
-    return this.#proposeOwn(entries);
+    return this.#proposeOwn(entries, isBound);
   }
 
   /**
@@ -215,11 +217,12 @@ export class RawNode {
     return this.#proposeOwn([encodeConfChange(change)]);
   }
 
-  #proposeOwn(entries: Entry[]): StepRejection | null {
+  #proposeOwn(entries: Entry[], isBound = false): StepRejection | null {
     // The leader need not copy the entries, because nothing else references them.
     if (this.core.role === "leader") return proposeEntries(this.core, entries) ? null : "dropped";
     const message = this.#localMessage(MessageType.MsgProp);
     message.entries = entries;
+    if (isBound) message.term = this.core.term;
     return step(this.core, message);
   }
 

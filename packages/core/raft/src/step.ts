@@ -148,6 +148,8 @@ function handleLowerTerm(core: Core, message: Message): void {
     core.send(createMessage(MessageType.MsgAppResp, message.from));
     return;
   }
+  // Its sender submits a bound proposal again, and every change of leader would log many.
+  if (type === MessageType.MsgProp) return;
   if (type === MessageType.MsgPreVote) {
     // Reject explicitly. Otherwise a cluster in which only some members use pre-vote could
     // deadlock.
@@ -314,6 +316,7 @@ function forwardProposal(core: Core, message: Message): StepRejection | null {
   const forwarded = createMessage(MessageType.MsgProp, lead);
   forwarded.from = message.from;
   forwarded.entries = message.entries;
+  forwarded.term = message.term;
   core.send(forwarded);
   return null;
 }

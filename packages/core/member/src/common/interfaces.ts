@@ -21,6 +21,8 @@ export interface RequestOrigin {
   metadata(name: string): string | undefined;
   /** Called, possibly repeatedly, while the request is held. See `CallContext.markDeferred`. */
   markDeferred?(): void;
+  /** See `CallContext.mayHaveLeft`. */
+  readonly mayHaveLeft?: boolean | undefined;
 }
 
 /** Selects the requests whose clients will retry on another member. */

@@ -40,6 +40,18 @@ export const MAX_UNCOMMITTED_BYTES = 256 << 20;
 export const MAX_QUEUED_BYTES = MAX_UNCOMMITTED_BYTES;
 
 /**
+ * Limit on the bytes of in-flight writes that are retained for resubmission. Further writes are
+ * submitted without being bound to a term.
+ */
+export const MAX_RETAINED_BYTES = 64 << 20;
+
+/**
+ * Limit on the messages that a follower's proposals are split into per event-loop iteration. Further
+ * proposals wait, because the transport's queues also count messages.
+ */
+export const MAX_PROPOSAL_MESSAGES = 16;
+
+/**
  * Limits on the number and total size of forwarded proposal messages that the leader queues while
  * it cannot accept them. Raft drops any further messages, and their clients time out.
  */

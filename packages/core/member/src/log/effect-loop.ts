@@ -39,14 +39,16 @@ import type { ArrivedStore, StoreReplacement } from "../disk/store-replacement.t
 import { type ApplyEvents, ApplyQueue, type ApplyQueueOptions } from "./apply-queue.ts";
 import { CommitHistory } from "./commit-history.ts";
 import type { PendingRequests } from "./pending-requests.ts";
-import { RaftInbox } from "./raft-inbox.ts";
+import { RaftInbox, type RaftInboxOptions } from "./raft-inbox.ts";
 import type { ReadIndexes } from "./read-indexes.ts";
 import { rejectedIds, rejectionOf } from "./rejected-proposals.ts";
 import { StorageReports } from "./storage-reports.ts";
 import { SyncPlacement } from "./sync-placement.ts";
 import { addSyncResponse } from "./sync-responses.ts";
 
-export interface EffectLoopEvents extends ApplyEvents {
+export interface EffectLoopEvents
+  extends ApplyEvents,
+    Pick<RaftInboxOptions, "mayHaveGo" | "isBehind"> {
   /** Called when raft's view of the leader changes. */
   leaderChanged(leaderId: bigint): void;
   /** Sends messages to other members, in order. */
@@ -145,6 +147,8 @@ export class EffectLoop {
       ...options,
       mayChange: (change) => this.#events.mayChange(change),
       proposalCapacityOf: (leaderId) => this.#events.proposalCapacityOf(leaderId),
+      mayHaveGo: () => this.#events.mayHaveGo(),
+      isBehind: () => this.#events.isBehind(),
       reject: (proposal) => this.reject(proposal),
     });
     this.#applying = new ApplyQueue({ ...options, run: (turn) => this.run(turn) });
@@ -226,10 +230,6 @@ export class EffectLoop {
   /** Whether this member's vote or vote request is waiting for a sync. */
   get isVoting(): boolean {
     return this.#awaitingSync.some(isVote) || this.#syncing.some(isVote);
-  }
-  /** Request IDs of the local proposals that have not been passed to raft yet. */
-  get queuedProposalIds(): readonly number[] {
-    return this.#queue.queuedIds;
   }
   /** IDs of the local conf changes that have not been passed to raft yet. */
   get queuedChangeIds(): readonly bigint[] {
@@ -345,6 +345,12 @@ export class EffectLoop {
   /** See `RaftInbox.holdsClientWrites`. */
   holdClientWrites(isHeld: boolean): void {
     this.#queue.holdsClientWrites = isHeld;
+  }
+
+  /** See `RaftInbox.requeueLost`. */
+  requeueLost(term: number): void {
+    this.#queue.requeueLost(term);
+    this.retryProposals();
   }
 
   /** Retries queued proposals, for example because a leadership transfer may have been aborted. */

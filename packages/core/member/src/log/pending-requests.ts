@@ -1,6 +1,7 @@
 /**
  * Maps this member's proposals to their waiters. Each waiter is settled exactly once: by its
- * entry's outcome, a timeout, or shutdown.
+ * entry's outcome, the loss of its leader, a timeout, or shutdown.
+ * docs/decisions/0019-bound-writes.md describes which proposals are submitted again.
  *
  * IDs are keyed by their low 48 bits, which are unique on this member (see RequestIds). Outcomes
  * with another member's prefix are ignored.
@@ -8,23 +9,43 @@
 
 import { assert, SequenceMap } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
+import type { Counter } from "@kvorum/telemetry";
 import type { RedirectFilter, Waiter } from "../common/interfaces.ts";
+import { MAX_RETAINED_BYTES } from "../common/limits.ts";
 
 interface Pending {
   readonly idLow: number;
   readonly waiter: Waiter;
   readonly proposedMs: number;
+  readonly isBindable: boolean;
+  /** The term in which the proposal was passed to raft, or 0 while it is queued. */
+  term: number;
+  /** Whether the proposal can enter the log only in `term`. */
+  isConfined: boolean;
+  /** The entry of a bound write, while it is in flight and may be submitted again. */
+  data: Uint8Array | null;
+  isRequeued: boolean;
+}
+
+/** A write that is not in the log, and whose earlier submission can never enter it. */
+export interface LostWrite {
+  readonly idLow: number;
+  readonly data: Uint8Array;
 }
 
 const LOW_BITS = 0xffff_ffff_ffffn;
 
 export class PendingRequests {
   readonly #prefix: number;
+  readonly #failures: Pick<Counter, "add"> | undefined;
   readonly #pending = new SequenceMap<Pending>();
-  /** Proposals that were passed to a leader that has been lost. */
-  #orphanedIds: readonly number[] = [];
+  #retainedBytes = 0;
+  /** The member's own proposals that were passed to a leader that has been lost. */
+  #orphanedIds: number[] = [];
 
-  constructor(prefix: number) {
+  /** @param failures - counts the proposals that are lost with a leader. */
+  constructor(prefix: number, failures?: Pick<Counter, "add">) {
+    this.#failures = failures;
     this.#prefix = prefix;
   }
 
@@ -32,9 +53,19 @@ export class PendingRequests {
     return this.#pending.size;
   }
 
-  add(idLow: number, waiter: Waiter, nowMs: number): void {
+  /** @param isBindable - whether this is a client's write that is safe to apply late. */
+  add(idLow: number, waiter: Waiter, nowMs: number, isBindable = false): void {
     const { size } = this.#pending;
-    this.#pending.set(idLow, { idLow, waiter, proposedMs: nowMs });
+    this.#pending.set(idLow, {
+      idLow,
+      waiter,
+      proposedMs: nowMs,
+      isBindable,
+      term: 0,
+      isConfined: false,
+      data: null,
+      isRequeued: false,
+    });
     assert(this.#pending.size > size, "a request ID is already pending");
   }
 
@@ -43,6 +74,19 @@ export class PendingRequests {
     if (this.#pending.size === 0) return null;
     if (Number(requestId >> 48n) !== this.#prefix) return null;
     return this.withdraw(Number(requestId & LOW_BITS));
+  }
+
+  /**
+   * Like `take`, for a peer's rejection. That of a requeued write is ignored, because it may refer to
+   * the earlier submission, whatever its term.
+   */
+  takeRejected(requestId: bigint): Waiter | null {
+    return this.isRequeued(Number(requestId & LOW_BITS)) ? null : this.take(requestId);
+  }
+
+  /** Whether a write has been queued again at least once. */
+  isRequeued(idLow: number): boolean {
+    return this.#pending.get(idLow)?.isRequeued === true;
   }
 
   /** Whether a caller is still waiting for the outcome. */
@@ -63,7 +107,10 @@ export class PendingRequests {
 
   /** Removes a proposal that raft rejected and returns its waiter. */
   withdraw(idLow: number): Waiter | null {
-    return this.#pending.take(idLow)?.waiter ?? null;
+    const pending = this.#pending.take(idLow);
+    if (pending === undefined) return null;
+    this.#releaseData(pending);
+    return pending.waiter;
   }
 
   /** Removes the selected proposals among `ids` and returns their waiters. */
@@ -76,46 +123,107 @@ export class PendingRequests {
 
   /**
    * Fails the requests proposed before `beforeMs`, each with the error from `errorOf`. These
-   * requests may still take effect.
+   * requests may still take effect, unless `isQueued` says that raft has never seen them.
    */
-  expire(beforeMs: number, errorOf: (proposedMs: number, idLow: number) => RequestError): number {
+  expire(
+    beforeMs: number,
+    errorOf: (proposedMs: number, isQueued: boolean) => RequestError,
+  ): number {
     let expired = 0;
     // IDs ascend in proposal order, so stop at the first request that has not timed out.
     for (let pending = this.#pending.first; pending !== undefined; pending = this.#pending.first) {
       if (pending.proposedMs >= beforeMs) break;
-      this.#pending.take(pending.idLow);
-      pending.waiter.failed(errorOf(pending.proposedMs, pending.idLow));
+      this.withdraw(pending.idLow);
+      pending.waiter.failed(errorOf(pending.proposedMs, pending.term === 0 && !pending.isRequeued));
       expired++;
     }
     return expired;
   }
 
   /**
-   * Marks all pending proposals except `queuedIds` as orphaned, because the leader was lost while
-   * they were in flight.
+   * Records that a proposal is being passed to raft. Returns true if it is bound to `term`.
+   * @param data - the entry, or null if no write may be bound now.
    */
-  markOrphaned(queuedIds: readonly number[]): void {
-    const queued = new Set(queuedIds);
-    this.#orphanedIds = this.#pending
-      .values()
-      .map(({ idLow }) => idLow)
-      .filter((id) => !queued.has(id));
+  submitted(idLow: number, data: Uint8Array | null, term: number, isLeader: boolean): boolean {
+    const pending = this.#pending.get(idLow)!;
+    const isBound = data !== null && pending.isBindable && this.#retainedBytes < MAX_RETAINED_BYTES;
+    pending.term = term;
+    pending.isConfined = isBound || isLeader;
+    if (isBound) {
+      pending.data = data;
+      this.#retainedBytes += data.length;
+    }
+    return isBound;
+  }
+
+  /** Call when the process of the leader of `term` has exited, and so cannot relay proposals. */
+  leaderExited(term: number): void {
+    for (const pending of this.#pending) if (pending.term === term) pending.isConfined = true;
+  }
+
+  /** Call when a snapshot replaces the store. It may contain any write that is in flight. */
+  forbidResubmission(): void {
+    for (const pending of this.#pending) this.#releaseData(pending);
   }
 
   /**
-   * Fails the orphaned proposals that are still pending and returns their number. Call when the
+   * Call when an entry or snapshot of `term` is applied, after which no entry of an earlier term can
+   * follow. Returns the writes to queue again, in order, and the IDs of the proposals to fail.
+   */
+  collectLost(term: number): { writes: LostWrite[]; failedIds: number[] } {
+    const writes: LostWrite[] = [];
+    const failedIds: number[] = [];
+    for (const pending of this.#pending) {
+      if (!pending.isConfined || pending.term >= term) continue;
+      const { idLow, data, waiter } = pending;
+      if (data === null || waiter.isWanted === false || waiter.origin?.mayHaveLeft === true) {
+        failedIds.push(idLow);
+        continue;
+      }
+      this.#releaseData(pending);
+      pending.term = 0;
+      pending.isConfined = false;
+      pending.isRequeued = true;
+      writes.push({ idLow, data });
+    }
+    return { writes, failedIds };
+  }
+
+  /** Fails those of the proposals that are still pending with TimeoutDueToLeaderFail. */
+  failLost(ids: readonly number[]): void {
+    const waiters = ids.flatMap((id) => this.withdraw(id) ?? []);
+    this.#failures?.add(waiters.length);
+    for (const waiter of waiters) waiter.failed(new RequestError("TimeoutDueToLeaderFail"));
+  }
+
+  /**
+   * Marks the member's own proposals that are in flight as orphaned, because the leader was lost.
+   * Clients' writes are exempt, because a late one could overwrite the client's next write.
+   */
+  markOrphaned(): void {
+    this.#orphanedIds = this.#pending
+      .values()
+      .filter(({ idLow, term }) => term !== 0 && !this.isFromClient(idLow))
+      .map(({ idLow }) => idLow);
+  }
+
+  /**
+   * Fails the orphaned proposals that are still pending. Call when the
    * next leader's first entry is applied, because every surviving entry precedes that entry. The
    * outcome is still reported as unknown, because the old leader may only have been unreachable and
    * may forward the proposals later.
    */
-  failOrphaned(): number {
-    const waiters = this.#orphanedIds.flatMap((id) => this.withdraw(id) ?? []);
-    this.#orphanedIds = [];
-    for (const waiter of waiters) waiter.failed(new RequestError("TimeoutDueToLeaderFail"));
-    return waiters.length;
+  failOrphaned(): void {
+    this.failLost(this.#orphanedIds.splice(0));
   }
 
   failAll(error: RequestError): void {
     this.expire(Number.POSITIVE_INFINITY, () => error);
+  }
+
+  #releaseData(pending: Pending): void {
+    if (pending.data === null) return;
+    this.#retainedBytes -= pending.data.length;
+    pending.data = null;
   }
 }

@@ -6,7 +6,7 @@
 import type { Clock } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { Backend } from "@kvorum/storage";
-import { type Caller, wrapRequest } from "@kvorum/store";
+import { type Caller, RequestField, wrapRequest } from "@kvorum/store";
 import type { Proposing, Waiter } from "../common/interfaces.ts";
 import type { FlowLimits } from "../common/limits.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
@@ -59,7 +59,9 @@ export class Proposer implements Proposing {
   ): void {
     const { ids } = this.#options;
     const idLow = ids.nextLow();
-    this.#add(idLow, wrapRequest(field, request, ids, idLow, caller), waiter, nowMs);
+    // A late alarm request could raise or clear an alarm after its cause has changed.
+    const mayBeLate = field !== RequestField.ALARM;
+    this.#add(idLow, wrapRequest(field, request, ids, idLow, caller), waiter, nowMs, mayBeLate);
   }
 
   /**
@@ -69,7 +71,14 @@ export class Proposer implements Proposing {
   proposeEntry(encode: EntryEncoder, waiter: Waiter, maxBytes?: number): void {
     const { ids, clock } = this.#options;
     const low = ids.nextLow();
-    this.#add(low, encode({ prefix: ids.prefix, low }), waiter, clock.monotonicMs(), maxBytes);
+    this.#add(
+      low,
+      encode({ prefix: ids.prefix, low }),
+      waiter,
+      clock.monotonicMs(),
+      true,
+      maxBytes,
+    );
   }
 
   /**
@@ -106,7 +115,7 @@ export class Proposer implements Proposing {
   rejected(requestIds: readonly bigint[]): void {
     const { proposals, metrics } = this.#options;
     for (const id of requestIds) {
-      const waiter = proposals.take(id);
+      const waiter = proposals.takeRejected(id);
       if (waiter === null) continue;
       metrics.proposalsFailed.increment();
       waiter.failed(new RequestError("TooManyRequests"));
@@ -115,13 +124,8 @@ export class Proposer implements Proposing {
 
   /** Times out the requests proposed before `beforeMs`. These requests may still take effect. */
   expire(beforeMs: number, errorOf: (proposedMs: number, isQueued: boolean) => RequestError): void {
-    const { proposals, loop, metrics } = this.#options;
-    let queued: ReadonlySet<number> | undefined;
-    const count = proposals.expire(beforeMs, (proposedMs, idLow) => {
-      queued ??= new Set(loop.queuedProposalIds);
-      return errorOf(proposedMs, queued.has(idLow));
-    });
-    metrics.proposalsFailed.add(count);
+    const { proposals, metrics } = this.#options;
+    metrics.proposalsFailed.add(proposals.expire(beforeMs, errorOf));
   }
 
   #automatic(encode: EntryEncoder): EntryEncoder {
@@ -136,6 +140,7 @@ export class Proposer implements Proposing {
     data: Uint8Array,
     waiter: Waiter,
     nowMs: number,
+    mayBeLate: boolean,
     maxBytes = this.#options.maxRequestBytes,
   ): void {
     const { proposals, loop, metrics } = this.#options;
@@ -149,7 +154,7 @@ export class Proposer implements Proposing {
       waiter.failed(new RequestError("RequestTooLarge"));
       return;
     }
-    proposals.add(idLow, waiter, nowMs);
+    proposals.add(idLow, waiter, nowMs, mayBeLate && waiter.origin !== undefined);
     loop.propose(idLow, data);
   }
 

@@ -27,6 +27,8 @@ function make(t: TestContext) {
   const queue = new RaftInbox({
     proposals,
     clock,
+    mayHaveGo: () => false,
+    isBehind: () => false,
     mayChange: ({ nodeId }) => nodeId !== 6n,
     reject: ({ from }) => void taken.push(`rejected ${from}`),
     proposalCapacityOf: () => node.capacityBytes,

@@ -12,6 +12,9 @@
  * that the transport drops is never sent again. The others wait here, in order. The leader's next
  * message or the next tick resumes them.
  *
+ * A client's write is bound to the term in which it is submitted, and returns to this queue if it is
+ * lost with that term's leader. docs/decisions/0019-bound-writes.md.
+ *
  * A leader accepts one conf change at a time and silently drops any others. Each local or forwarded
  * change therefore stays queued until the previous change is applied. The queued change is then
  * validated again, because the membership has changed.
@@ -28,6 +31,7 @@ import {
   FORWARDED_WAIT_MS,
   MAX_FORWARDED,
   MAX_FORWARDED_BYTES,
+  MAX_PROPOSAL_MESSAGES,
   MAX_QUEUED_BYTES,
 } from "../common/limits.ts";
 import { LeaderContact } from "./leader-contact.ts";
@@ -37,6 +41,13 @@ interface Forwarded {
   readonly message: raftpb.Message;
   readonly bytes: number;
   readonly sinceMs: number;
+}
+
+/** Consecutive local proposals that share a message. */
+interface Batch {
+  readonly isBound: boolean;
+  readonly ids: number[];
+  readonly entries: Uint8Array[];
 }
 
 export interface RaftInboxOptions {
@@ -50,6 +61,10 @@ export interface RaftInboxOptions {
   readonly mayChange: (change: raftpb.ConfChange) => boolean;
   /** See `PeerTransport.proposalCapacityOf`. */
   readonly proposalCapacityOf: (leaderId: bigint) => number;
+  /** Whether any member may run Go etcd. No write is then bound or submitted again. */
+  readonly mayHaveGo: () => boolean;
+  /** A member that is behind binds no writes, because they would wait out its lag twice. */
+  readonly isBehind: () => boolean;
   /** Called when this leader drops a forwarded proposal because of overload. */
   readonly reject: (proposal: raftpb.Message) => void;
 }
@@ -115,9 +130,9 @@ export class RaftInbox {
     return this.#entriesBytes + this.#forwardedBytes;
   }
 
-  /** Request IDs of the local entries that have not been passed to raft yet. */
+  /** Request IDs of the local entries that raft has never seen. */
   get queuedIds(): readonly number[] {
-    return this.#ids;
+    return this.#ids.filter((id) => !this.#proposals.isRequeued(id));
   }
 
   /** IDs of the local conf changes that have not been passed to raft yet. */
@@ -134,6 +149,19 @@ export class RaftInbox {
     this.#entriesBytes += data.length;
     this.#entries.push(data);
     this.#ids.push(idLow);
+  }
+
+  /**
+   * Call when the first entry or snapshot of `term` is applied. Queues the lost writes of earlier
+   * terms again, and fails the lost proposals that cannot be resubmitted.
+   */
+  requeueLost(term: number): void {
+    const { writes, failedIds } = this.#proposals.collectLost(term);
+    this.#ids = writes.map(({ idLow }) => idLow).concat(this.#ids);
+    this.#entries = writes.map(({ data }) => data).concat(this.#entries);
+    for (const { data } of writes) this.#entriesBytes += data.length;
+    this.#heldCount = 0;
+    this.#proposals.failLost(failedIds);
   }
 
   addChange(change: raftpb.ConfChange, isWanted: () => boolean): void {
@@ -161,6 +189,8 @@ export class RaftInbox {
    */
   propose(): void {
     if (this.isEmpty) return;
+    const mayHaveGo = this.#options.mayHaveGo();
+    if (mayHaveGo) this.#failRequeued(this.#ids);
     this.#dropUnwanted();
     let capacityBytes = this.#capacityBytes;
     if (capacityBytes > 0) {
@@ -173,25 +203,52 @@ export class RaftInbox {
         this.#forwardedBytes -= forwarded.bytes;
         this.#pass(forwarded.message);
       }
-      this.#proposeEntries(capacityBytes);
+      this.#proposeEntries(capacityBytes, !mayHaveGo && !this.#options.isBehind());
       this.#proposeChanges();
     }
     assert(!this.isEmpty || this.queuedBytes === 0, "an empty inbox counts bytes");
     for (const id of this.#ids) this.#proposals.markDeferred(id);
   }
 
-  #proposeEntries(capacityBytes: number): void {
+  #proposeEntries(capacityBytes: number, mayBind: boolean): void {
     this.#heldCount = this.holdsClientWrites ? this.#moveClientWritesFirst() : 0;
+    const { role, term } = this.#node;
+    const isLeader = role === "leader";
     const start = this.#heldCount;
-    let count = 0;
+    const batches: Batch[] = [];
+    let batch: Batch | undefined;
+    let end = start;
     let bytes = 0;
-    while (start + count < this.#entries.length && bytes < capacityBytes) {
-      bytes += this.#entries[start + count++]!.length;
+    while (
+      end < this.#ids.length &&
+      bytes < capacityBytes &&
+      batches.length < MAX_PROPOSAL_MESSAGES
+    ) {
+      const id = this.#ids[end]!;
+      const data = this.#entries[end++]!;
+      bytes += data.length;
+      const isBound = this.#proposals.submitted(id, mayBind ? data : null, term, isLeader);
+      // A leader forwards nothing, so it needs only one batch.
+      if (batch === undefined || (batch.isBound !== isBound && !isLeader)) {
+        batch = { isBound, ids: [], entries: [] };
+        batches.push(batch);
+      }
+      batch.ids.push(id);
+      batch.entries.push(data);
     }
-    if (count === 0) return;
     this.#entriesBytes -= bytes;
-    const ids = this.#ids.splice(start, count);
-    if (this.#node.propose(this.#entries.splice(start, count)) === null) return;
+    this.#ids.splice(start, end - start);
+    this.#entries.splice(start, end - start);
+    for (const one of batches) this.#submit(one);
+  }
+
+  #failRequeued(ids: readonly number[]): void {
+    this.#proposals.failLost(ids.filter((id) => this.#proposals.isRequeued(id)));
+  }
+
+  #submit({ isBound, ids, entries }: Batch): void {
+    if (this.#node.propose(entries, isBound) === null) return;
+    this.#failRequeued(ids);
     // While the inbox is open, raft rejects entries only on a removed leader or at the limit on
     // uncommitted bytes.
     const error = new RequestError(this.#node.isRemovedLeader ? "NoLeader" : "TooManyRequests");
@@ -220,7 +277,7 @@ export class RaftInbox {
   /** Withdraws the selected entries and fails them with Redirected. Raft has not seen them. */
   redirect(isSelected: RedirectFilter): void {
     const queuedCount = this.#entries.length;
-    const waiters = this.#proposals.withdrawSelected(this.#ids, isSelected);
+    const waiters = this.#proposals.withdrawSelected(this.queuedIds, isSelected);
     this.#dropUnwanted();
     assert(
       this.#entries.length + waiters.length <= queuedCount,

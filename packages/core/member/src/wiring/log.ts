@@ -27,7 +27,7 @@ export function createLog(context: MemberContext, archive: LogArchive) {
 
   const node = createRaftNode(context, archive);
   const ids = new RequestIds(id, clock.wallMs());
-  const waiters = new PendingRequests(ids.prefix);
+  const waiters = new PendingRequests(ids.prefix, metrics.proposalsFailed);
   stops.afterLoop.defer(() => waiters.failAll(new RequestError("Stopped")));
   const readIndexes = new ReadIndexes({
     nextContext: () => ids.nextContext(),

@@ -79,7 +79,10 @@ export function createPeers(context: MemberContext, log: LogParts) {
     appends,
     notices,
   });
-  const failover = stops.tasks.use(new FastFailover({ ...context, node, loop, links }));
+  const leaderExited = (term: number): void => log.waiters.leaderExited(term);
+  const failover = stops.tasks.use(
+    new FastFailover({ ...context, node, loop, links, leaderExited }),
+  );
   later.resolve({ releases, links, failover });
 
   const isRestoring = (): boolean => incoming.isReceiving || loop.isReplacingStore;

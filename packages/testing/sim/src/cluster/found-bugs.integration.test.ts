@@ -658,8 +658,7 @@ for (const end of ["dies", "vanishes"] as const) {
       for (let i = 0; i < 5; i++) await write();
       assert.deepEqual(outcomes, [], "there is no leader yet");
       await scheduler.run(scheduler.nowMs + 3000);
-      const lost = end === "dies" ? [new RequestError("TimeoutDueToLeaderFail").message] : [];
-      assert.deepEqual(outcomes, [...lost, ...Array(5).fill("responded")]);
+      assert.deepEqual(outcomes, Array(end === "dies" ? 6 : 5).fill("responded"));
       assert.deepEqual(cluster.violations, []);
     } finally {
       undo();

@@ -14,8 +14,8 @@ export function checkRedirectedWrites({ replica: { proposals } }: Member, node: 
   /** The pending requests that have not appeared in an entry. */
   const unseen = new Set<Buffer>();
   const proposeEntries = node.propose.bind(node);
-  node.propose = (entries) => {
-    const rejection = proposeEntries(entries);
+  node.propose = (entries, isBound) => {
+    const rejection = proposeEntries(entries, isBound);
     if (rejection !== null || unseen.size === 0) return rejection;
     const data = Buffer.concat(entries.filter((entry) => entry !== null));
     for (const request of unseen) if (data.includes(request)) unseen.delete(request);

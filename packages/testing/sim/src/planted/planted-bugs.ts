@@ -6,6 +6,7 @@
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
+import { PendingRequests } from "@kvorum/member";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { type Message, MessageType, RawNode } from "@kvorum/raft";
 import { Member } from "@kvorum/server-core/member";
@@ -591,6 +592,35 @@ export const plantedBugs: readonly PlantedBug[] = [
             return original.call(this);
           },
       ),
+  },
+  {
+    name: "bound proposal forwarded without its term",
+    firstSeed: 7,
+    shape: shaped({ kinds: ["maintenance", "pause"], count: 12, profile: "plain" }, () => ({
+      releases: [NEW_RELEASE],
+    })),
+    plant: () =>
+      patch(
+        RawNode.prototype,
+        "propose",
+        (original) =>
+          function propose(this: RawNode, entries) {
+            return original.call(this, entries, false);
+          },
+      ),
+  },
+  {
+    name: "write submitted again after a snapshot",
+    firstSeed: 3,
+    shape: shaped(
+      { kinds: ["partition", "maintenance"], count: 12, profile: "plain" },
+      ({ settings }) => ({
+        releases: [NEW_RELEASE],
+        clientsCount: 8,
+        settings: { ...settings, snapshotCount: 5, snapshotCatchUpEntries: 1, catchUpLogBytes: 0 },
+      }),
+    ),
+    plant: () => patch(PendingRequests.prototype, "forbidResubmission", () => () => {}),
   },
   {
     name: "membership change acknowledged before its commit index is durable",

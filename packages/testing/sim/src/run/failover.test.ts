@@ -82,16 +82,6 @@ test("a retry does not interrupt an election that waits for slow disks", async (
   assert.equal(term(), termBefore + 1);
 });
 
-test("a write that was lost with the leader fails once the next leader is established", async () => {
-  const { cluster, network, leader, followers, run, put } = await start();
-  network.clog(followers[0]!.name, leader.name, 5000);
-  const write = put(followers[0]!);
-  await run(10);
-  cluster.crash(leader, "exit");
-  await run(200);
-  assert.match(write.error, /possibly due to previous leader failure/);
-});
-
 for (const [name, changes, kind] of [
   ["--fast-failover=false", { fastFailover: false }, "exit"],
   ["--pre-vote=false", { preVote: false }, "exit"],
@@ -215,10 +205,7 @@ for (const cause of ["an exit", "a leadership transfer"] as const) {
     for (let elapsedMs = 0; elapsedMs < 100; elapsedMs++) {
       for (const member of cluster.serving()) {
         calls.push(call(member, "KV/Range", RANGE, REQUIRE_LEADER));
-        // A write that is forwarded before the exit is noticed has an unknown outcome.
-        if (cause !== "an exit" || elapsedMs >= 10) {
-          calls.push(call(member, "KV/Put", PUT, REQUIRE_LEADER));
-        }
+        calls.push(call(member, "KV/Put", PUT, REQUIRE_LEADER));
       }
       await run(1);
     }
@@ -241,27 +228,17 @@ test("without a quorum, calls that require a leader fail after two election time
   assert.equal(read.error, "etcdserver: no leader");
 });
 
-test("writes that were forwarded to a silent leader fail once the next leader works", async () => {
-  const { cluster, leader, followers, run, call, put } = await start();
+test("a membership change that was forwarded to a frozen leader fails once the next leader works", async () => {
+  const { cluster, leader, followers, run, call } = await start();
   cluster.pause(leader);
   const update = etcdserverpb.encodeMemberUpdateRequest({
     ID: leader.id,
     peerURLs: ["http://moved:2380"],
   });
-  const writes = [...followers.map(put), call(followers[0]!, "Cluster/MemberUpdate", update)];
+  const change = call(followers[0]!, "Cluster/MemberUpdate", update);
   while (cluster.leader() === leader) await run(10);
   await run(100);
-  for (const { error } of writes) assert.match(error, /possibly due to previous leader failure/);
-});
-
-test("a partitioned leader's own writes fail once it follows the next leader", async () => {
-  const { network, leader, followers, run, put, cut } = await start();
-  for (const follower of followers) cut(leader, follower);
-  const write = put(leader);
-  await run(4 * ELECTION_TIMEOUT_MS);
-  network.healAll();
-  await run(500);
-  assert.match(write.error, /possibly due to previous leader failure/);
+  assert.match(change.error, /possibly due to previous leader failure/);
 });
 
 for (const slowCount of [1, 3]) {

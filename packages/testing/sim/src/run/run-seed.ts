@@ -14,6 +14,7 @@ import { checkClientPermissions } from "../checks/client-permissions.ts";
 import { ClusterVersions } from "../checks/cluster-versions.ts";
 import { LeaseDeadlines } from "../checks/lease-deadlines.ts";
 import { checkStoreAgainstLog, RaftInvariants } from "../checks/raft-invariants.ts";
+import { SubmittedWrites } from "../checks/submitted-writes.ts";
 import { type ClientOptions, SimulatedClient } from "../cluster/client.ts";
 import { SimulatedCluster, type SimulatedMember } from "../cluster/cluster.ts";
 import { LeaseHolder } from "../cluster/lease-holder.ts";
@@ -108,6 +109,7 @@ class Run {
   readonly #leaseHolder: LeaseHolder;
   readonly #applied: AppliedLog;
   readonly #changes = new AcknowledgedChanges((text) => this.#violate(text));
+  readonly #writes = new SubmittedWrites((text) => this.#violate(text));
   readonly #violations: string[] = [];
   /** Members that clients may use. Null means all members, as in the fault phase. */
   #usable: ReadonlySet<SimulatedMember> | null = null;
@@ -581,6 +583,7 @@ class Run {
       this.#violate(String(error));
     }
     this.#changes.opened(member);
+    this.#writes.follow(member.member!, member.life!.node!);
     this.#applied.follow(member.name, store);
     this.#versions.follow(member, store);
     this.#authStates?.follow(member.name, store);
@@ -663,6 +666,7 @@ class Run {
         renewals: this.#leaseDeadlines.acknowledgedCount,
         revisions: log?.toRevision ?? 0,
         elections: this.#invariants.elections,
+        resubmitted: this.#writes.resubmittedCount,
         starts: counts.starts,
         crashes: counts.crashes,
         crashPoints: counts.crashPoints,

@@ -1,0 +1,112 @@
+/**
+ * Checks that no request is applied twice, and that no client's write is applied after it has failed
+ * before its timeout. Entries are identified by their data, which includes the request ID.
+ */
+
+import { bytesToLatin1 } from "@kvorum/base";
+import { PendingRequests } from "@kvorum/member";
+import type { RawNode } from "@kvorum/raft";
+import type { Member } from "@kvorum/server-core/member";
+import { type CommittedEntry, EntryParser } from "@kvorum/store";
+import { followEntries } from "./applied-entries.ts";
+
+interface Submission {
+  /** The requests with this data. A member whose wall clock has stopped reuses IDs after a restart. */
+  requestsCount: number;
+  readonly indexes: Set<number>;
+  /** The early error, and the highest index that any member had applied by then. */
+  failure: { readonly code: string; readonly index: number } | null;
+}
+
+export class SubmittedWrites {
+  resubmittedCount = 0;
+  readonly #violation: (text: string) => void;
+  readonly #submissions = new Map<string, Submission>();
+  #appliedIndex = 0;
+
+  constructor(violation: (text: string) => void) {
+    this.#violation = violation;
+  }
+
+  follow(member: Member, node: RawNode): void {
+    const byId = new Map<number, Submission>();
+    const seen = new WeakSet<Uint8Array>();
+    const parser = new EntryParser();
+    const proposeEntries = node.propose.bind(node);
+    node.propose = (entries, isBound) => {
+      for (const data of entries) {
+        if (seen.has(data)) {
+          this.resubmittedCount++;
+          continue;
+        }
+        seen.add(data);
+        parser.parse(data);
+        byId.set(Number(BigInt.asUintN(48, parser.requestId)), this.#add(data));
+      }
+      return proposeEntries(entries, isBound);
+    };
+    followEarlyFailures(member, (idLow, code) => {
+      const submission = byId.get(idLow);
+      if (submission !== undefined) submission.failure = { code, index: this.#appliedIndex };
+    });
+    followEntries(member.store, { before: () => {}, applied: (entry) => this.#applied(entry) });
+  }
+
+  #add(data: Uint8Array): Submission {
+    const key = bytesToLatin1(data);
+    const submission = this.#submissions.get(key) ?? {
+      requestsCount: 0,
+      indexes: new Set(),
+      failure: null,
+    };
+    submission.requestsCount++;
+    this.#submissions.set(key, submission);
+    return submission;
+  }
+
+  #applied({ index, data }: CommittedEntry): void {
+    this.#appliedIndex = Math.max(this.#appliedIndex, index);
+    const submission = data && this.#submissions.get(bytesToLatin1(data));
+    if (!submission) return;
+    const { requestsCount, indexes, failure } = submission;
+    if (indexes.add(index).size > requestsCount) {
+      this.#violation(`one request was applied at the indexes ${[...indexes].join(" and ")}`);
+    } else if (failure !== null && index > failure.index && requestsCount === 1) {
+      this.#violation(`a write was applied at index ${index} after it failed with ${failure.code}`);
+    }
+  }
+}
+
+/** Reports the clients' writes that fail for another reason than their timeout or a shutdown. */
+function followEarlyFailures(member: Member, report: (idLow: number, code: string) => void): void {
+  const pending = capturePendingRequests(member);
+  const add = pending.add.bind(pending);
+  pending.add = (idLow, waiter, nowMs, isBindable) => {
+    add(idLow, waiter, nowMs, isBindable);
+    if (waiter.origin === undefined) return;
+    const failed = waiter.failed.bind(waiter);
+    waiter.failed = (error) => {
+      const isEarly = member.nowMs - nowMs < member.requestTimeoutMs;
+      if (isEarly && error.code !== "Stopped" && error.code !== "Timeout")
+        report(idLow, error.code);
+      failed(error);
+    };
+  };
+}
+
+/** Works like `captureNode`: a redirect that selects nothing calls the patched method. */
+function capturePendingRequests({ replica }: Member): PendingRequests {
+  const { prototype } = PendingRequests;
+  const original = prototype.withdrawSelected;
+  const caught: PendingRequests[] = [];
+  prototype.withdrawSelected = function withdrawSelected(this: PendingRequests) {
+    caught.push(this);
+    return [];
+  };
+  try {
+    replica.redirect(() => false);
+  } finally {
+    prototype.withdrawSelected = original;
+  }
+  return caught[0]!;
+}

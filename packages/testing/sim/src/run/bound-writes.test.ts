@@ -1,0 +1,137 @@
+/** Tests writes that are in flight when the leader is lost. docs/decisions/0019-bound-writes.md. */
+
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { errorTable, etcdserverpb as pb } from "@kvorum/proto";
+import { MessageType } from "@kvorum/raft";
+import { setWalDefaults } from "../environment/wal-settings.ts";
+import { start } from "../testing/scripted-cluster.ts";
+
+after(setWalDefaults(65_536));
+
+const LOST = errorTable.TimeoutDueToLeaderFail.text;
+
+async function setUp(settings = {}) {
+  const fixture = await start(3, { quotaBackendBytes: 0, ...settings });
+  const { cluster, leader, followers, run } = fixture;
+  return {
+    ...fixture,
+    follower: followers[0]!,
+    revision: () => cluster.leader()!.member!.store.revision,
+    /** Makes every member identify its peers as Go etcd. */
+    addGo() {
+      for (const { life } of cluster.members)
+        life!.transport!.connectedReleaseOf = () => ({ server: "3.7.4" });
+    },
+    async elect() {
+      while ((cluster.leader() ?? leader) === leader) await run(10);
+      await run(100);
+    },
+  };
+}
+
+/** Returns a put's revision or error. */
+function outcomeOf({ error, response }: { error: string; response: Uint8Array }) {
+  return error || (pb.decodePutResponse(response).header?.revision ?? "pending");
+}
+
+for (const fault of ["exit", "power", "freeze"] as const) {
+  for (const hasGo of [false, true]) {
+    test(`forwarded writes after the leader's ${fault}, ${hasGo ? "with" : "without"} Go etcd`, async () => {
+      const { cluster, leader, follower, addGo, elect, put, revision, run } = await setUp();
+      if (hasGo) addGo();
+      cluster.pause(leader);
+      const writes = [put(follower), put(follower)];
+      await run(10);
+      if (fault !== "freeze") cluster.crash(leader, fault);
+      await elect();
+      const unbound = fault === "exit" ? LOST : "pending";
+      assert.deepEqual(writes.map(outcomeOf), hasGo ? [unbound, unbound] : [2, 3]);
+      cluster.resume(leader);
+      await run(1000);
+      assert.equal(revision(), 1 + writes.filter(({ response }) => response.length > 0).length);
+    });
+  }
+}
+
+for (const hasGo of [false, true]) {
+  test(`a deposed leader's own write ${hasGo ? "fails beside Go etcd" : "succeeds"}`, async () => {
+    const { network, leader, followers, addGo, cut, elect, put, run } = await setUp();
+    if (hasGo) addGo();
+    for (const follower of followers) cut(leader, follower);
+    const write = put(leader);
+    await elect();
+    network.healAll();
+    await run(1000);
+    assert.equal(outcomeOf(write), hasGo ? LOST : 2);
+  });
+}
+
+test("a bound write is not submitted again once a member may run Go etcd", async () => {
+  const { cluster, leader, follower, addGo, elect, put, revision, run } = await setUp();
+  cluster.pause(leader);
+  const write = put(follower);
+  await run(10);
+  addGo();
+  await elect();
+  assert.deepEqual([outcomeOf(write), revision()], [LOST, 1]);
+});
+
+for (const order of ["before", "after"]) {
+  test(`a write in a snapshot that arrives ${order} the next term is not submitted again`, async () => {
+    const { cluster, network, leader, follower, followers, call, elect, put, revision, run } =
+      await setUp({ snapshotCount: 5, snapshotCatchUpEntries: 1, catchUpLogBytes: 0 });
+    const successor = followers[1]!;
+    for (const { name } of [leader, successor]) network.cut(name, follower.name);
+    const write = put(follower);
+    const heal = async () => {
+      for (let i = 0; i < 30; i++) {
+        put(cluster.leader()!);
+        await run(30);
+      }
+      network.healAll();
+      await run(1000);
+    };
+    await run(20);
+    if (order === "before") await heal();
+    assert.equal(outcomeOf(write), "pending");
+    call(leader, "Maintenance/MoveLeader", pb.encodeMoveLeaderRequest({ targetID: successor.id }));
+    await elect();
+    if (order === "after") await heal();
+    assert.deepEqual([network.counts.snapshots, outcomeOf(write), revision()], [1, LOST, 32]);
+  });
+}
+
+test("withdrawals, alarms and the writes of a member that is behind carry no term", async () => {
+  const { network, follower, call, put, run, term } = await setUp();
+  const terms: number[] = [];
+  network.onSend = (message) => {
+    if (message.type === MessageType.MsgProp) terms.push(message.term);
+  };
+  const { replica, withdrawals } = follower.member!;
+  for (const step of [
+    () => put(follower),
+    () =>
+      void withdrawals.withdraw({ success: [{ requestDeleteRange: { key: Uint8Array.of(1) } }] }),
+    () => call(follower, "Maintenance/Alarm", pb.encodeAlarmRequest({ action: 2, alarm: 1 })),
+    () => (replica.isolation as unknown as { markBehind(): void }).markBehind(),
+    () => put(follower),
+  ]) {
+    step();
+    await run(200);
+  }
+  assert.deepEqual(terms, [term(), 0, 0, 0]);
+});
+
+test("a rejection of a resubmitted write is ignored, even under the current term", async () => {
+  const { cluster, leader, followers, elect, put } = await setUp();
+  cluster.pause(leader);
+  const writes = followers.map(put);
+  await cluster.scheduler.run(cluster.scheduler.nowMs + 5000, {
+    shouldStop: () => cluster.leader() !== leader,
+  });
+  const successor = cluster.leader()!;
+  Object.defineProperty(successor.member!.disk.backend, "pendingBytes", { value: Infinity });
+  await elect();
+  assert.equal(outcomeOf(writes[1 - followers.indexOf(successor)]!), "pending");
+});
