@@ -39,7 +39,7 @@ function scenario(fault: "killed" | "frozen"): Scenario {
       stopped.abort();
       if (fault === "frozen") leader.resume();
       await Promise.all(writers);
-      return [{ name: "failed writes", value: failures, unit: "", better: "less" }];
+      return [{ name: "failed writes", value: failures, unit: "count", better: "less" }];
     },
   };
 }

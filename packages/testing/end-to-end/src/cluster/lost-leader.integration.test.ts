@@ -71,11 +71,11 @@ for (const isMixed of [false, true]) {
   test(`counters stay exact through lost leaders${isMixed ? ", beside 0.9.0" : ""}`, {
     skip: isMixed && skipWithoutRelease(WITHOUT_BOUND_WRITES),
   }, async (t) => {
-    const seed = testSeed();
+    const seed = testSeed(1);
     t.diagnostic(seedSetting(seed));
     const random = new SeededRandom(seed);
-    const first = isMixed ? (await buildRelease(WITHOUT_BOUND_WRITES)).server : kvorumServer();
-    await withCluster({ programs: [first, kvorumServer(), kvorumServer()] }, async (cluster) => {
+    const first = isMixed ? (await buildRelease(WITHOUT_BOUND_WRITES)).server : kvorumServer()!;
+    await withCluster({ programs: [first, kvorumServer()!, kvorumServer()!] }, async (cluster) => {
       const old = isMixed ? cluster.members[0]! : null;
       const counters = [];
       for (let round = 0; round < FAULTS.length * (IS_DRILL ? 34 : 1); round++) {
@@ -92,8 +92,9 @@ for (const isMixed of [false, true]) {
         await pause(20 + random.below(50));
         await inject(cluster, fault, leader, random).finally(() => stopped.abort());
         for (const counter of await Promise.all(writers)) {
+          const isLost = fault === "kill" || fault === "freeze";
           const mayFail =
-            counter.member === old || (counter.member === leader && fault !== "transfer");
+            counter.member === leader ? fault !== "transfer" : counter.member === old && isLost;
           if (!mayFail) assert.equal(counter.error, "", `${counter.key} after a ${fault}`);
           counters.push(counter);
         }

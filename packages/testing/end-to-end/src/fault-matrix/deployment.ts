@@ -82,6 +82,7 @@ export async function deploy(
       driver.connect(endpoints, { password: PASSWORD }),
     );
   }
+  connectors.set("Go, healthy member", () => driver.connect([second.clientUrl], { token }));
   connectors.set("JSON gateway", () => gatewayClient(victim.clientUrl, third.clientUrl, token));
   connectors.set("library", () => libraryClient(urls));
 

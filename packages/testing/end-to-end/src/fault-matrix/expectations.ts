@@ -12,7 +12,7 @@ interface Rule {
 }
 
 const ALL = /./;
-const HAS_HEALTHY_ENDPOINT = /endpoints|HAProxy|library/;
+const HAS_HEALTHY_ENDPOINT = /endpoints|HAProxy|library|healthy member/;
 /** The counts of a client that is not served until a fault of 14 s is healed. */
 const UNTIL_HEALED: Limits = {
   "outage seconds": 15,
@@ -57,6 +57,12 @@ const RULES: readonly Rule[] = [
     },
     reason: "a member hides its stalled disk",
   },
+  {
+    cells: /killed|frozen|cut off|one-way link/,
+    clients: /healthy member/,
+    limits: { "failed calls": 0, "blocked locks": 0 },
+    reason: "a member submits the writes again that were lost with the leader",
+  },
 
   // Ceilings for the cells in which the first rule cannot hold.
   {
@@ -73,7 +79,7 @@ const RULES: readonly Rule[] = [
   },
   {
     cells: /packet loss/,
-    clients: /endpoints|library/,
+    clients: /endpoints|library|healthy member/,
     limits: { "outage seconds": 29, "failed calls": 10 },
     reason: "the member keeps reconnecting, and each time it can accept a write that times out",
   },

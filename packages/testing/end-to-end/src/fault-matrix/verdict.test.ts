@@ -59,3 +59,8 @@ test("each client with a healthy endpoint is served within 5 s and keeps its lea
     assert.equal(missesOf("leader: killed", outcomes(beyond, client)).length, 3, client);
   }
 });
+
+test("no call to a healthy member may fail when the leader is lost", () => {
+  const failed = outcomes({ "failed calls": 1, "blocked locks": 1 }, "Go, healthy member");
+  assert.equal(missesOf("leader: frozen", failed).length, 2);
+});

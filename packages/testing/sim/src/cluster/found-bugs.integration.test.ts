@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { etcdserverpb, RequestError } from "@kvorum/proto";
+import { etcdserverpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import { readWalSnapshots } from "@kvorum/storage";
 import { calmDisk } from "../environment/disk.ts";
