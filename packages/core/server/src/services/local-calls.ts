@@ -203,6 +203,10 @@ export class InnerCall extends LocalCall {
     this.outer = outer;
   }
 
+  override get mayHaveLeft(): boolean {
+    return this.outer.isOpen && this.outer.mayHaveLeft === true;
+  }
+
   override markDeferred(): void {
     if (this.outer.isOpen) this.outer.markDeferred?.();
   }
