@@ -1,4 +1,5 @@
 export { isServerAbsent } from "./absence.ts";
+export { abortResponse } from "./http/abort-response.ts";
 export {
   HttpClient,
   type HttpProxy,

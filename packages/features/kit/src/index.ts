@@ -69,7 +69,12 @@ export {
   type Parameters,
   percentDecode,
 } from "./http/parameters.ts";
-export { ESSENTIAL_METADATA, READ_ADMISSION, type ReadAdmission } from "./http/read-admission.ts";
+export {
+  chargeRead,
+  ESSENTIAL_METADATA,
+  READ_ADMISSION,
+  type ReadAdmission,
+} from "./http/read-admission.ts";
 export {
   type ApiRequest,
   jsonReply,

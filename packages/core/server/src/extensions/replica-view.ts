@@ -129,6 +129,7 @@ export class ReplicaView {
   readonly keys: Pick<
     KeyBrowser,
     | "seek"
+    | "visitLive"
     | "read"
     | "changeBefore"
     | "newestChange"
@@ -141,6 +142,7 @@ export class ReplicaView {
     countLive: (range) => this.#browse((keys) => keys.countLive(range)),
     valueBytes: (key) => this.#browse((keys) => keys.valueBytes(key)),
     seek: (range, revision) => this.#browse((keys) => keys.seek(range, revision)),
+    visitLive: (range, at, visit) => this.#browse((keys) => keys.visitLive(range, at, visit)),
     newestChange: (range, revision) => this.#browse((keys) => keys.newestChange(range, revision)),
     latestChanges: (range, bounds) => this.#browse((keys) => keys.latestChanges(range, bounds)),
     read: (key, revision) => this.#browse((keys) => keys.read(key, revision)),

@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { overrideHttpClose, takenBytes } from "@kvorum/base/node-internals";
-import { RequestPipeline } from "@kvorum/net";
+import { abortResponse, RequestPipeline } from "@kvorum/net";
 import { corkUntilNextTick } from "./cork.ts";
 import type { BodyReader, HttpExchange } from "./exchange.ts";
 import { LINGER_MS } from "./limits.ts";
@@ -157,7 +157,7 @@ export class NodeExchange implements HttpExchange {
   }
 
   destroy(): void {
-    this.#request.socket.destroy();
+    abortResponse(this.#response);
   }
 
   onGone(callback: () => void): void {

@@ -58,6 +58,31 @@ export class KeyBrowser {
   }
 
   /**
+   * Visits the first keys of `range` that exist at `revision`. Returns the key to continue from, or
+   * null at the end of the range.
+   * @param visit - receives a latin1 string, and the size of the value or 0 with `keysOnly`. It can
+   *   stop the step by returning the key to continue from.
+   */
+  visitLive(
+    range: KeyRange,
+    { revision, keysOnly }: { readonly revision: number; readonly keysOnly: boolean },
+    visit: (key: string, valueBytes: number) => Uint8Array | null,
+  ): Uint8Array | null {
+    const { index } = this.#mvcc;
+    const cursor = index.cursor(range);
+    for (let count = 0, bytes = 0, id = cursor.next(); id >= 0; count++, id = cursor.next()) {
+      if (count === MAX_KEYS_PER_STEP || bytes >= MEASURED_BYTES) return index.keyBytes(id);
+      if (!index.findAt(id, revision)) continue;
+      const record = keysOnly ? null : this.#mvcc.recordAt(index.foundMain, index.foundSub);
+      const valueBytes = record === null ? 0 : mvccpb.decodeKeyValue(record).value.length;
+      bytes += index.keyBytesCount(id) + valueBytes;
+      const next = visit(index.key(id), valueBytes);
+      if (next !== null) return next;
+    }
+    return null;
+  }
+
+  /**
    * Examines the first keys of `range` and returns the latest revision, at or below `revision`,
    * that changed any of them, or 0 if there is none. Deletions are included until they are
    * compacted. `next` is the key to continue from, or null at the end of the range.

@@ -12,10 +12,10 @@ export function httpError(status: number, message: string): Problem {
 export const unsupported = (feature: string): Problem =>
   httpError(400, `${feature} is not supported by Kvorum's Consul API`);
 
-export const listTooLarge = (): Problem =>
+export const transactionTooLarge = (): Problem =>
   httpError(
     413,
-    `The result is larger than ${MAX_KV_LIST_BYTES >> 20} MiB; request a longer prefix`,
+    `The transaction reads more than ${MAX_KV_LIST_BYTES >> 20} MiB; split it, or use GET /v1/kv/<prefix>?recurse, which has no limit`,
   );
 
 /**

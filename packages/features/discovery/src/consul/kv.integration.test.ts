@@ -99,15 +99,3 @@ test("a blocking query is released when its client disconnects, and does not del
     [503, 503],
   );
 });
-
-test("recurse fails with 413 above the size limit, and smaller results are still served", async (t) => {
-  const { etcd, ok, send } = await startWithConsul(t);
-  const value = "x".repeat(1 << 20);
-  for (let id = 0; id < 16; id++) await etcd.put(`consul/big/${id}`, value);
-  const { status, text } = await send("GET kv/big/?recurse");
-  assert.equal(status, 413);
-  assert.match(text, /larger than 16 MiB; request a longer prefix/);
-  assert.equal((await ok("GET kv/big/?keys")).json.length, 16);
-  await etcd.delete("consul/big/0");
-  assert.equal((await ok("GET kv/big/?recurse")).json.length, 15);
-});

@@ -20,10 +20,14 @@ export const MAX_WRITE_ATTEMPTS = 16;
 export const MAX_AGENT_BODY_BYTES = 512 << 10;
 
 /**
- * Maximum total size of the keys and values in one `recurse` or `keys` response, before JSON and
- * base64 encoding.
+ * Maximum total size of the keys and values that a transaction reads, before JSON and base64
+ * encoding. A larger `recurse` or `keys` response is streamed.
  */
 export const MAX_KV_LIST_BYTES = 16 << 20;
+/** The size of one page of a streamed listing, before encoding. */
+export const KV_PAGE_BYTES = 256 << 10;
+/** The delay before a stream retries a page that a rate limit has rejected. */
+export const KV_PAGE_RETRY_MS = 250;
 /** The number of bytes that is counted for each key's metadata. */
 export const KV_ENTRY_OVERHEAD_BYTES = 16;
 

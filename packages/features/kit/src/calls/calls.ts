@@ -28,6 +28,8 @@ export interface CallOptions {
    * if there is no leader.
    */
   readonly isStale?: boolean;
+  /** Replaces the default limit on the size of a response. */
+  readonly maxResponseBytes?: number;
 }
 
 export class Calls {
@@ -101,7 +103,7 @@ export class Calls {
       sender: this.caller.sender,
       identity: options.identity ?? identity,
       metadata: options.isStale === true ? metadata : [...metadata, ["hasleader", "true"]],
-      maxResponseBytes: MAX_CALL_RESPONSE_BYTES,
+      maxResponseBytes: options.maxResponseBytes ?? MAX_CALL_RESPONSE_BYTES,
     });
     this.#open.add(stream);
     return stream;

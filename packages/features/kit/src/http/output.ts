@@ -137,9 +137,9 @@ export class ResponseOutput {
   }
 
   /** Starts a streamed response with status 200. */
-  begin(contentType: string, revision: number): void {
+  begin(contentType: string, revision?: number): void {
     this.#exchange.setHeader("Content-Type", contentType);
-    this.#exchange.setHeader("Kvorum-Revision", String(revision));
+    if (revision !== undefined) this.#exchange.setHeader("Kvorum-Revision", String(revision));
     this.#exchange.begin(200);
     this.#exchange.onDrain(() => this.#wake());
   }

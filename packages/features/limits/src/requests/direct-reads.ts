@@ -2,6 +2,7 @@
 
 import { Problem, type ReadAdmission } from "@kvorum/feature-kit";
 import { GrpcStatus } from "@kvorum/proto";
+import { KEYS_PER_READ } from "../bounds.ts";
 import { READ } from "./demand.ts";
 import type { Enforcement } from "./enforcement.ts";
 import { LimitedRequest } from "./limited-request.ts";
@@ -40,15 +41,19 @@ export function directReadAdmission(state: Enforcement): ReadAdmission {
   };
   return {
     admit,
-    charge({ exchange, principal }, extraBytes) {
+    charge({ exchange, principal }, extraBytes, extraKeys = 0) {
       if (extraBytes <= 0) return;
-      const { sentBytes, limiters } = state.callers.callerOf(
+      const { reads, sentBytes, limiters } = state.callers.callerOf(
         principal ?? null,
         exchange.remoteAddress,
       );
       sentBytes.value += extraBytes;
       if (state.isEnforcing) limiters.bytes?.charge(extraBytes);
       else limiters.bytes?.tryAdmit(extraBytes);
+      const scans = Math.floor(extraKeys / KEYS_PER_READ);
+      reads.value += scans;
+      if (state.isEnforcing) limiters.reads?.charge(scans);
+      else limiters.reads?.tryAdmit(scans);
     },
   };
 }

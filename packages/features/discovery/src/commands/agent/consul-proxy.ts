@@ -14,7 +14,7 @@ import { pipeline } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { HostPort } from "@kvorum/catalog";
 import { referencedTimers } from "@kvorum/client";
-import { HttpClient, MemberMonitor } from "@kvorum/net";
+import { abortResponse, HttpClient, MemberMonitor } from "@kvorum/net";
 import {
   AUTHORIZE_PARAMETER,
   NODE_ADDRESS_HEADER,
@@ -155,6 +155,7 @@ class ConsulProxy {
           return;
         }
         response.writeHead(outcome.statusCode!, endToEnd(outcome.headers));
+        outcome.once("error", () => abortResponse(response));
         return await pipeline(outcome, response);
       }
       // A client that gives up on a plain request suggests that the member hangs.

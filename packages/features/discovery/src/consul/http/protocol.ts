@@ -3,6 +3,7 @@
 import { type CatalogView, checkAddress, checkName, parseAddress } from "@kvorum/catalog";
 import {
   auditRequest,
+  chargeRead,
   type HttpProtocol,
   type HttpRequest,
   type Operation,
@@ -10,15 +11,16 @@ import {
   percentDecode,
 } from "@kvorum/feature-kit";
 import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
-import { parse, stringify } from "lossless-json";
 import { describe, httpError, toProblem, unsupported } from "../errors.ts";
 import { MAX_UNSENT_BYTES } from "../limits.ts";
 import { NODE_ADDRESS_HEADER, NODE_HEADER, UNAVAILABLE_HEADER } from "./agent-headers.ts";
 import { isEssential } from "./essential.ts";
+import { indent } from "./pretty.ts";
 import { Query } from "./query.ts";
 import type { Reply, Route } from "./route.ts";
 import { identify } from "./token.ts";
 
+const JSON_TYPE = "application/json";
 const TEXT = "text/plain; charset=utf-8";
 /** The maximum length of request text that is quoted in a log entry. */
 const MAX_LOGGED_LENGTH = 512;
@@ -26,6 +28,9 @@ const MAX_LOGGED_LENGTH = 512;
 /** Collapses repeated slashes. Consul redirects such a path to the collapsed path. */
 const pathOf = ({ target }: HttpExchange): string =>
   /^(?:\w+:\/\/[^/]*)?([^?#]*)/.exec(target)![1]!.replace(/\/+/g, "/");
+
+/** A reply that is not a stream. */
+type WholeReply = Reply<Exclude<Reply["body"], { chunks: unknown }>>;
 
 type ByteText = NonNullable<Parameters<typeof auditRequest>[1]["key"]>;
 
@@ -47,7 +52,7 @@ export interface ConsulProtocolOptions {
   readonly onResponse: (status: number) => void;
 }
 
-export class ConsulProtocol implements HttpProtocol<Reply> {
+export class ConsulProtocol implements HttpProtocol<WholeReply | null> {
   readonly name = "consul";
   readonly corsHeaders = {
     allowed: "Authorization, Content-Type, X-Consul-Token",
@@ -67,7 +72,8 @@ export class ConsulProtocol implements HttpProtocol<Reply> {
     this.respond(request, { status: 204, body: "" });
   }
 
-  match({ exchange, queryString, output }: HttpRequest): Operation<Reply> {
+  match(request: HttpRequest): Operation<WholeReply | null> {
+    const { exchange, queryString, output } = request;
     const host = this.#host;
     const path = pathOf(exchange);
     const query = new Query(queryString);
@@ -88,8 +94,8 @@ export class ConsulProtocol implements HttpProtocol<Reply> {
       identify: () => identify(host, exchange, query),
       // Writes and KV reads are audited as the calls that they make. Other reads make no call.
       audit: () => (route.method === "GET" && route.path !== "kv/" ? { verb: "read" } : null),
-      handle: (calls, body) =>
-        route.handle({
+      handle: async (calls, body) => {
+        const reply = await route.handle({
           target: percentDecode(path.slice(`/v1/${route.path}`.length)),
           query,
           body,
@@ -97,14 +103,39 @@ export class ConsulProtocol implements HttpProtocol<Reply> {
           isAnonymous: host.replica.isAuthEnabled && calls.caller.identity === undefined,
           calls,
           budget: output.budget,
+          hold(bytes) {
+            if (!output.hold(bytes)) throw httpError(429, "Too many large responses are pending");
+          },
+          chargeRead: (bytes, keys) => chargeRead({ api: "consul", exchange, calls }, bytes, keys),
           signal: calls.signal,
           async audited(verb, key, work) {
             const action = { verb, key: Buffer.from(key).toString("latin1") as ByteText };
             const handle = async () => ({ status: 200, result: await work() });
             return (await auditRequest({ api: "consul", exchange, calls }, action, handle)).result;
           },
-        }),
+        });
+        if (typeof reply.body === "string" || !("chunks" in reply.body)) return reply as WholeReply;
+        await this.#stream(request, reply.body.chunks, reply.index);
+        return null;
+      },
     };
+  }
+
+  /** The headers wait for the first chunk, so that an early failure gets an error status. */
+  async #stream(
+    { exchange, output }: HttpRequest,
+    chunks: AsyncIterable<Uint8Array>,
+    index: number | undefined,
+  ): Promise<void> {
+    for await (const chunk of chunks) {
+      if (!exchange.hasBegun) {
+        this.#setIndex(exchange, index);
+        output.begin(JSON_TYPE);
+      }
+      await output.write(chunk);
+    }
+    exchange.end();
+    this.#options.onResponse(200);
   }
 
   #findRoute(exchange: HttpExchange, path: string): Route {
@@ -152,34 +183,39 @@ export class ConsulProtocol implements HttpProtocol<Reply> {
       status,
       error: message.slice(0, MAX_LOGGED_LENGTH),
     });
+    if (exchange.hasBegun) {
+      exchange.destroy();
+      this.#options.onResponse(status);
+      return;
+    }
     if (status === 503 || problem.code === "NoLeader")
       exchange.setHeader(UNAVAILABLE_HEADER, problem.code);
     this.respond(request, { status, body: Buffer.from(message) });
   }
 
-  respond({ exchange, queryString, output }: HttpRequest, { body, index, status }: Reply): void {
-    if (index !== undefined) {
-      const { replica } = this.#host;
-      const { leaderId } = replica.status();
-      const silenceMs = leaderId === replica.id ? 0 : replica.leaderSilenceMs;
-      exchange.setHeader("X-Consul-Index", String(index));
-      exchange.setHeader("X-Consul-KnownLeader", String(leaderId !== 0n && replica.expectsLeader));
-      exchange.setHeader("X-Consul-LastContact", String(Math.round(Math.min(silenceMs, 2 ** 31))));
-    }
-    const isJson = typeof body === "string" && body !== "";
-    if (body !== "") exchange.setHeader("Content-Type", isJson ? "application/json" : TEXT);
-    const isPretty = isJson && new Query(queryString).has("pretty");
-    output.respond(status, isPretty ? `${indent(body)}\n` : body);
+  respond(
+    { exchange, queryString, output }: HttpRequest,
+    { body, index, status }: WholeReply,
+  ): void {
+    this.#setIndex(exchange, index);
+    if (body !== "")
+      exchange.setHeader("Content-Type", body instanceof Uint8Array ? TEXT : JSON_TYPE);
+    if (typeof body === "string") {
+      const isPretty = body !== "" && new Query(queryString).has("pretty");
+      output.respond(status, isPretty ? `${indent(body)}\n` : body);
+    } else output.respond(status, "json" in body ? body.json : body);
     this.#options.onResponse(status);
   }
-}
 
-/** The flags of a key have 64 bits, which the much faster built-in parser would round. */
-function indent(json: string): string {
-  const hasLargeFlags = /"Flags":\d{16}/.test(json);
-  return hasLargeFlags
-    ? stringify(parse(json), null, 4)!
-    : JSON.stringify(JSON.parse(json), null, 4);
+  #setIndex(exchange: HttpExchange, index: number | undefined): void {
+    if (index === undefined) return;
+    const { replica } = this.#host;
+    const { leaderId } = replica.status();
+    const silenceMs = leaderId === replica.id ? 0 : replica.leaderSilenceMs;
+    exchange.setHeader("X-Consul-Index", String(index));
+    exchange.setHeader("X-Consul-KnownLeader", String(leaderId !== 0n && replica.expectsLeader));
+    exchange.setHeader("X-Consul-LastContact", String(Math.round(Math.min(silenceMs, 2 ** 31))));
+  }
 }
 
 function originOf(exchange: HttpExchange) {

@@ -30,6 +30,13 @@ export interface ConsulRequest {
   readonly isAnonymous: boolean;
   readonly calls: Calls;
   readonly budget: OutputBudget;
+  /**
+   * Counts `bytes` against the limit on unsent output; a negative number releases them.
+   * @throws Problem if the limit has evicted this response.
+   */
+  hold(bytes: number): void;
+  /** Counts a direct read of the local store against the caller's rate limits. */
+  chargeRead(bytes: number, keys: number): Promise<void>;
   /** Aborted when the client disconnects or shutdown starts. */
   readonly signal: AbortSignal;
   /**
@@ -43,10 +50,15 @@ export interface ConsulRequest {
   ): Promise<Result>;
 }
 
-export interface Reply {
+/** Encoded JSON, whole or as a stream. `?pretty` has already been applied. */
+export type JsonBody =
+  | { readonly json: Uint8Array }
+  | { readonly chunks: AsyncIterable<Uint8Array> };
+
+export interface Reply<Body = string | Uint8Array | JsonBody> {
   readonly status: number;
   /** A non-empty string is sent as JSON. Bytes are sent as plain text. */
-  readonly body: string | Uint8Array;
+  readonly body: Body;
   /** The `X-Consul-Index` of a route that supports blocking queries. */
   readonly index?: number;
 }

@@ -4,6 +4,7 @@
  * with a header line, so that one write changes all fields and one permission covers them.
  */
 
+import { asBuffer } from "@kvorum/feature-kit";
 import type { mvccpb } from "@kvorum/proto";
 
 export const KV_PREFIX = Buffer.from("consul/");
@@ -28,11 +29,10 @@ export interface KvEntry extends KvContent {
 
 export const storedKey = (name: Uint8Array): Buffer => Buffer.concat([KV_PREFIX, name]);
 
-export const nameOf = (key: Uint8Array): string =>
-  Buffer.from(key.subarray(KV_PREFIX.length)).toString();
+export const nameOf = (key: Uint8Array): string => asBuffer(key).toString("utf8", KV_PREFIX.length);
 
 const hasMarker = (value: Buffer): boolean =>
-  value.subarray(0, HEADER_MARKER.length).equals(HEADER_MARKER);
+  value[0] === HEADER_MARKER[0] && value.subarray(0, HEADER_MARKER.length).equals(HEADER_MARKER);
 
 /** A value that itself starts with the marker always gets a header, so no value is ambiguous. */
 export function encodeContent({ value, flags, lockIndex, session }: KvContent): Buffer {
@@ -63,15 +63,11 @@ function parseHeader(bytes: Buffer): KvContent | null {
   return { value, flags: BigInt(match[1]!), lockIndex: Number(match[2]), session: match[3]! };
 }
 
-/** The flags are inserted as text, because they have 64 bits. */
+/** Builds the JSON as a string, because the flags have 64 bits and base64 needs no escapes. */
 export function entryJson(entry: KvEntry): string {
-  const fields = {
-    LockIndex: entry.lockIndex,
-    Key: nameOf(entry.key),
-    Value: entry.value.length === 0 ? null : entry.value.toString("base64"),
-    Session: entry.session || undefined,
-    CreateIndex: entry.createIndex,
-    ModifyIndex: entry.modifyIndex,
-  };
-  return `{"Flags":${entry.flags},${JSON.stringify(fields).slice(1)}`;
+  const key = JSON.stringify(nameOf(entry.key));
+  const value = entry.value.length === 0 ? "null" : `"${entry.value.toString("base64")}"`;
+  const session = entry.session === "" ? "" : `"Session":${JSON.stringify(entry.session)},`;
+  const indexes = `"CreateIndex":${entry.createIndex},"ModifyIndex":${entry.modifyIndex}`;
+  return `{"Flags":${entry.flags},"LockIndex":${entry.lockIndex},"Key":${key},"Value":${value},${session}${indexes}}`;
 }

@@ -14,7 +14,7 @@ import {
   toRequest,
 } from "@kvorum/feature-kit";
 import { type Init, etcdserverpb as pb } from "@kvorum/proto";
-import { listTooLarge } from "../errors.ts";
+import { transactionTooLarge } from "../errors.ts";
 import { KV_ENTRY_OVERHEAD_BYTES, MAX_KV_LIST_BYTES } from "../limits.ts";
 import { lockDelayKey, lockKey, sessionKey } from "../sessions/keys.ts";
 import { decodeSession, encodeLock } from "../sessions/session.ts";
@@ -212,7 +212,7 @@ export class KvPlan {
 
   #count(bytes: number): void {
     this.#readBytes += KV_ENTRY_OVERHEAD_BYTES + bytes;
-    if (this.#readBytes > MAX_KV_LIST_BYTES) throw listTooLarge();
+    if (this.#readBytes > MAX_KV_LIST_BYTES) throw transactionTooLarge();
   }
 
   #get(key: Buffer): KvEntry | null {

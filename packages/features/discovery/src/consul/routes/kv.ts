@@ -11,17 +11,14 @@ import {
   permittedParts,
   toRequest,
 } from "@kvorum/feature-kit";
-
-import type { mvccpb } from "@kvorum/proto";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
-import { httpError, listTooLarge } from "../errors.ts";
+import { httpError } from "../errors.ts";
 import type { BlockingQueries } from "../http/blocking.ts";
 import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";
-import { decodeEntry, entryJson, nameOf, storedKey } from "../kv/entry.ts";
+import { decodeEntry, entryJson, storedKey } from "../kv/entry.ts";
+import { listKeys } from "../kv/listing.ts";
 import type { KvOperation } from "../kv/plan.ts";
-import { Snapshot } from "../kv/snapshot.ts";
 import { transact } from "../kv/transact.ts";
-import { KV_ENTRY_OVERHEAD_BYTES, MAX_KV_LIST_BYTES } from "../limits.ts";
 
 interface KvState {
   /** The parts of the requested range that the caller may read. */
@@ -67,45 +64,27 @@ async function get(request: ConsulRequest, blocking: BlockingQueries): Promise<R
     },
     changed: (state, signal) => nextChange(calls, interval, state.revision, signal),
   });
-  return await budget.withPageSlot(async () => {
-    if (isPrefix) await calls.host.runSliced(checkListSize(calls, intervals, revision, keysOnly));
-    let entries: mvccpb.KeyValue[] = [];
-    for (const part of intervals) {
-      const range = { ...toRequest(part), revision, keysOnly, serializable: true };
-      entries = entries.concat((await calls.call(kv.range, range, { isStale: true })).kvs);
-    }
-    if (entries.length === 0 && !(keysOnly && target.length === 0))
-      return { status: 404, body: "", index };
-    if (!isPrefix && query.has("raw"))
-      return { status: 200, body: decodeEntry(entries[0]!).value, index };
-    const separator = query.get("separator") ?? "";
-    const job = keysOnly ? keysJson(entries, target.toString(), separator) : entriesJson(entries);
-    return { status: 200, body: await calls.host.runSliced(job), index };
-  });
-}
-
-/**
- * Checks the size of a listing, and stops reading at `MAX_KV_LIST_BYTES`. The limit of a Range call
- * is not enough, because it applies to each interval separately, and only after the response has
- * been built.
- * @throws Problem
- */
-function* checkListSize(
-  calls: Calls,
-  intervals: readonly Interval[],
-  revision: number,
-  keysOnly: boolean,
-): Generator<void, void> {
-  const snapshot = new Snapshot(calls, revision);
-  let bytes = 0;
-  for (const interval of intervals) {
-    for (const key of snapshot.keys(interval)) {
-      if (key !== null) bytes += KV_ENTRY_OVERHEAD_BYTES + key.length;
-      if (key !== null && !keysOnly) bytes += snapshot.read(key)!.value.length;
-      if (bytes > MAX_KV_LIST_BYTES) throw listTooLarge();
-      yield;
-    }
+  const notFound = { status: 404, body: "", index };
+  if (isPrefix) {
+    const separator = Buffer.from((keysOnly && query.get("separator")) || "").toString("latin1");
+    const prefixLength = interval.start.length;
+    const body = await listKeys(request, {
+      intervals,
+      revision,
+      keysOnly,
+      prefixLength,
+      separator,
+    });
+    if (body === null && !(keysOnly && target.length === 0)) return notFound;
+    return { status: 200, body: body ?? "[]", index };
   }
+  return await budget.withPageSlot(async () => {
+    const range = { key: interval.start, revision, serializable: true };
+    const [stored] = (await calls.call(kv.range, range, { isStale: true })).kvs;
+    if (stored === undefined) return notFound;
+    const entry = decodeEntry(stored);
+    return { status: 200, body: query.has("raw") ? entry.value : `[${entryJson(entry)}]`, index };
+  });
 }
 
 /**
@@ -158,31 +137,6 @@ async function nextChange(
   } finally {
     signal.removeEventListener("abort", cancel);
   }
-}
-
-function* entriesJson(entries: readonly mvccpb.KeyValue[]): Generator<void, string> {
-  const items: string[] = [];
-  for (const entry of entries) {
-    items.push(entryJson(decodeEntry(entry)));
-    yield;
-  }
-  return `[${items.join(",")}]`;
-}
-
-/** With a separator, each key is cut after the first separator that follows the prefix. */
-function* keysJson(
-  entries: readonly mvccpb.KeyValue[],
-  prefix: string,
-  separator: string,
-): Generator<void, string> {
-  const names = new Set<string>();
-  for (const { key } of entries) {
-    const name = nameOf(key);
-    const position = separator === "" ? -1 : name.indexOf(separator, prefix.length);
-    names.add(position < 0 ? name : name.slice(0, position + separator.length));
-    yield;
-  }
-  return JSON.stringify([...names]);
 }
 
 const PUT_VERBS = [

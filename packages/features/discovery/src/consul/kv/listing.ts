@@ -1,0 +1,95 @@
+/**
+ * The response to `?keys` or `?recurse`. Each page makes Range calls as the caller, so permissions,
+ * the audit log and rate limits apply to it.
+ */
+
+import { kv, pause } from "@kvorum/client";
+import { isProblem, openView, toRequest } from "@kvorum/feature-kit";
+import { mvccpb, Reader } from "@kvorum/proto";
+import { JsonList } from "../http/json-list.ts";
+import type { ConsulRequest, JsonBody } from "../http/route.ts";
+import { KV_PAGE_BYTES, KV_PAGE_RETRY_MS, MAX_KV_LIST_BYTES } from "../limits.ts";
+import { decodeEntry, entryJson, nameOf } from "./entry.ts";
+import { type Listing, type Page, scanPage } from "./listing-scan.ts";
+
+/** A page is in memory as protobuf and as JSON. */
+const PAGE_COPIES = 2;
+/** The protobuf tag of `RangeResponse.kvs`. */
+const KVS_TAG = 18;
+/** Decoding all entries at once would take many times the response's size on the heap. */
+const undecodedRange = { ...kv.range, decode: (bytes: Uint8Array) => bytes };
+
+/** Returns null if the listing is empty. @throws Problem */
+export async function listKeys(request: ConsulRequest, listing: Listing): Promise<JsonBody | null> {
+  const { budget, calls, query } = request;
+  const list = new JsonList(query.has("pretty"));
+  const page = await calls.host.runSliced(scanPage(calls, listing, MAX_KV_LIST_BYTES));
+  if (page.bytes > MAX_KV_LIST_BYTES) return { chunks: streamPages(request, listing, list) };
+  return await budget.withPageSlot(async () => {
+    await readPage(request, page, list);
+    return page.count === 0 ? null : { json: list.finish() };
+  });
+}
+
+/** A stream takes no page slot, because it can wait a long time for its client or a rate limit. */
+async function* streamPages(request: ConsulRequest, listing: Listing, list: JsonList) {
+  const { calls } = request;
+  for (let { intervals } = listing, hasBegun = false; intervals.length > 0; hasBegun = true) {
+    const page = await calls.host.runSliced(
+      scanPage(calls, { ...listing, intervals }, KV_PAGE_BYTES),
+    );
+    request.hold(PAGE_COPIES * page.bytes);
+    await readPage(request, page, list, hasBegun);
+    request.hold(-PAGE_COPIES * page.bytes);
+    intervals = page.remaining;
+    yield intervals.length > 0 ? list.take() : list.finish();
+  }
+}
+
+/** @param hasBegun - it is too late for status 429, so a call that is rejected with it is retried. */
+async function readPage(request: ConsulRequest, page: Page, list: JsonList, hasBegun = false) {
+  const { calls } = request;
+  const { intervals, revision, keysOnly } = page.listing;
+  const admitted = async <Result>(call: () => Promise<Result>): Promise<Result> => {
+    for (;;) {
+      try {
+        return await call();
+      } catch (error) {
+        if (!hasBegun || !isProblem(error, "TooManyRequests")) throw error;
+      }
+      await pause(KV_PAGE_RETRY_MS, calls.signal, calls.host.timers);
+    }
+  };
+  if (page.hasFolders) {
+    // A Range call cannot skip folders, so it only authorizes a read of the index.
+    for (const part of intervals) await admitted(() => openView(calls, [part], { stale: true }));
+    await request.chargeRead(page.bytes, page.count);
+    const add = (key: string) => list.add(JSON.stringify(nameOf(Buffer.from(key, "latin1"))));
+    await calls.host.runSliced(scanPage(calls, page.listing, Infinity, add));
+    return;
+  }
+  // The scan has bounded the size of the responses.
+  const options = { isStale: true, maxResponseBytes: Infinity };
+  for (const part of intervals) {
+    const range = { ...toRequest(part), revision, keysOnly, serializable: true };
+    const response = await admitted(() => calls.call(undecodedRange, range, options));
+    await calls.host.runSliced(addEntries(response, keysOnly, list));
+  }
+}
+
+function* addEntries(
+  response: Uint8Array,
+  keysOnly: boolean,
+  list: JsonList,
+): Generator<void, void> {
+  for (const reader = new Reader(response); reader.position < response.length; ) {
+    const tag = reader.tag();
+    if (tag !== KVS_TAG) {
+      reader.skip(tag);
+      continue;
+    }
+    const stored = reader.nested(mvccpb.readKeyValue, mvccpb.createKeyValue());
+    if (list.add(keysOnly ? JSON.stringify(nameOf(stored.key)) : entryJson(decodeEntry(stored))))
+      yield;
+  }
+}
