@@ -124,6 +124,8 @@ test("the same requests give equivalent responses", { skip: skipWithout("consul"
     "GET kv/?keys",
     "GET kv/?keys&separator=/",
     "GET kv/a/?keys&separator=/",
+    "GET kv/a/?keys&seperator=/",
+    "GET kv/a/?recurse&separator=/&cas=x&filter=x",
     "GET kv/x?keys",
     "GET kv/a/b?stale",
 
@@ -144,6 +146,10 @@ test("the same requests give equivalent responses", { skip: skipWithout("consul"
 
     "GET health/service/none",
     "GET catalog/service/none",
+    "GET catalog/service/web?recurse&passing",
+    "GET health/checks/web?tag=none",
+    "GET catalog/node/127.0.0.1?node-meta=a:b",
+    "GET agent/services?dc=none&stale&consistent",
     "GET health/service/web?near=_agent&stale",
 
     "GET catalog/services?dc=none",

@@ -15,6 +15,7 @@ import { describe, httpError, toProblem, unsupported } from "../errors.ts";
 import { MAX_UNSENT_BYTES } from "../limits.ts";
 import { NODE_ADDRESS_HEADER, NODE_HEADER, UNAVAILABLE_HEADER } from "./agent-headers.ts";
 import { isEssential } from "./essential.ts";
+import { queryOf } from "./parameters.ts";
 import { indent } from "./pretty.ts";
 import { Query } from "./query.ts";
 import type { Reply, Route } from "./route.ts";
@@ -76,9 +77,8 @@ export class ConsulProtocol implements HttpProtocol<WholeReply | null> {
     const { exchange, queryString, output } = request;
     const host = this.#host;
     const path = pathOf(exchange);
-    const query = new Query(queryString);
     const route = this.#findRoute(exchange, path);
-    query.rejectOthers(route.parameters ?? []);
+    const query = queryOf(route, queryString);
     for (const name of ["x-consul-namespace", "x-consul-partition"]) {
       if ((exchange.header(name) || "default") !== "default")
         throw unsupported(`The header ${name}`);

@@ -1,43 +1,9 @@
 /** The query parameters of a request. */
 
 import { parseBool, parseDuration, ValueError } from "@kvorum/base";
-import { httpError, unsupported } from "../errors.ts";
-
-/** Parameters that clients may add to any request. `near` only affects the order of results. */
-const COMMON = ["dc", "token", "index", "wait", "stale", "cached", "consistent", "near", "pretty"];
-/**
- * Parameters of unsupported features, each mapped to the value that disables the feature. An empty
- * value also disables it.
- */
-const NEUTRAL_VALUES = new Map([
-  ["ns", "default"],
-  ["partition", "default"],
-  ["peer", ""],
-  ["filter", ""],
-  ["flags", "0"],
-  ["segment", "_all"],
-]);
+import { httpError } from "../errors.ts";
 
 export class Query extends URLSearchParams {
-  /**
-   * Rejects unknown parameters, so that no parameter is silently ignored.
-   * @throws Problem if a parameter is not listed in `COMMON` or `names`.
-   */
-  rejectOthers(names: readonly string[]): void {
-    for (const [name, value] of this) {
-      if (COMMON.includes(name) || names.includes(name)) continue;
-      const isNeutral =
-        NEUTRAL_VALUES.has(name) && (value === "" || value === NEUTRAL_VALUES.get(name));
-      if (!isNeutral) throw unsupported(`The parameter ${JSON.stringify(name.slice(0, 64))}`);
-    }
-    if (this.has("consistent") && this.isStale) {
-      throw httpError(
-        400,
-        "Cannot specify ?stale or ?cached with ?consistent, conflicting semantics.",
-      );
-    }
-  }
-
   /** Whether the local copy may be read without contacting the leader. */
   get isStale(): boolean {
     return this.has("stale") || this.has("cached");
@@ -68,6 +34,10 @@ export class Query extends URLSearchParams {
 
   get waitMs(): number {
     return Number(this.#parse("wait", parseDuration, "Invalid wait time") ?? 0n) / 1e6;
+  }
+
+  get maxStaleMs(): number {
+    return Number(this.#parse("max_stale", parseDuration, "Invalid max_stale value") ?? 0n) / 1e6;
   }
 
   #parse<Value>(name: string, parse: (text: string) => Value, message: string): Value | null {
