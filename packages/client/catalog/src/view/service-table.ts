@@ -19,6 +19,8 @@ export class ServiceTable {
   readonly #services = new Map<string, Service>();
   /** The revisions of deleted services, oldest first. */
   readonly #deleted = new Map<string, number>();
+  /** The names in `#services` and `#deleted`, grouped by their lowercase spelling. */
+  readonly #spellings = new Map<string, { readonly names: Set<string>; revision: number }>();
   /**
    * Deletions at or below this revision may be unknown, because they happened before the initial
    * load or were evicted from `#deleted`.
@@ -71,6 +73,17 @@ export class ServiceTable {
     return this.#services.get(service)?.revision ?? this.#deleted.get(service) ?? this.#floor;
   }
 
+  /** Like `instances`, for all services whose names equal `name` apart from case. */
+  instancesInAnyCase(name: string): Instance[] {
+    const names = this.#spellings.get(name.toLowerCase())?.names ?? [];
+    return [...names].sort().flatMap((one) => this.instances(one));
+  }
+
+  /** Returns the revision of `instancesInAnyCase(name)`. */
+  revisionInAnyCase(name: string): number {
+    return this.#spellings.get(name.toLowerCase())?.revision ?? this.#floor;
+  }
+
   /**
    * Sets an instance, or deletes it if `instance` is null. Call `touch()` afterwards, once for each
    * changed service.
@@ -81,6 +94,10 @@ export class ServiceTable {
       service = { instances: new Map(), sorted: null, revision: this.revisionOf(name) };
       this.#services.set(name, service);
       this.#deleted.delete(name);
+      const group = this.#spellings.get(name.toLowerCase());
+      if (group !== undefined) group.names.add(name);
+      else
+        this.#spellings.set(name.toLowerCase(), { names: new Set([name]), revision: this.#floor });
     }
     service.sorted = null;
     if (instance === null) service.instances.delete(id);
@@ -97,6 +114,8 @@ export class ServiceTable {
     for (const name of names) {
       const service = this.#services.get(name)!;
       service.revision = Math.max(service.revision + 1, revision);
+      const group = this.#spellings.get(name.toLowerCase())!;
+      group.revision = Math.max(group.revision + 1, service.revision);
       if (service.instances.size > 0) continue;
       this.#services.delete(name);
       this.#deleted.set(name, service.revision);
@@ -105,6 +124,11 @@ export class ServiceTable {
       if (this.#deleted.size <= this.#maxDeleted) break;
       this.#deleted.delete(name);
       this.#floor = Math.max(this.#floor, deletedAt);
+      const group = this.#spellings.get(name.toLowerCase())!;
+      group.names.delete(name);
+      if (group.names.size > 0) continue;
+      this.#spellings.delete(name.toLowerCase());
+      this.#floor = Math.max(this.#floor, group.revision);
     }
   }
 
@@ -113,5 +137,6 @@ export class ServiceTable {
     this.#floor = revision;
     this.#revision = revision;
     for (const service of this.#services.values()) service.revision = revision;
+    for (const group of this.#spellings.values()) group.revision = revision;
   }
 }

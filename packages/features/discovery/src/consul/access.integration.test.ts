@@ -350,3 +350,15 @@ test("any member acts as the client's agent, and only stale reads work without q
   assert.equal((await first!.ok("GET kv/a?raw&cached")).text, "1");
   assert.equal((await first!.ok("GET status/leader")).json, "");
 });
+
+test("with auth, lookups of services and nodes are case-sensitive", async (t) => {
+  const { etcd, ok } = await startWithConsul(t);
+  const body = { Node: "Db1", Address: "10.0.0.1", Service: { Service: "Payments" } };
+  await ok("PUT catalog/register", { body });
+  const finds = async (path: string) =>
+    (await ok(`GET catalog/${path}`, as("root:pw"))).text.includes("Payments");
+  const paths = ["service/Payments", "node/Db1", "service/payments", "node/db1"];
+  assert.deepEqual(await Promise.all(paths.map(finds)), [true, true, true, true]);
+  await enableAuth(etcd);
+  assert.deepEqual(await Promise.all(paths.map(finds)), [true, true, false, false]);
+});

@@ -259,3 +259,20 @@ test("with SkipNodeUpdate, services and checks can be registered before their no
   await register({ Address: "10.0.0.8" });
   assert.deepEqual(addresses(await ok("GET health/service/db")), ["a 10.0.0.7:1", "b 10.0.0.8:1"]);
 });
+
+test("a lookup falls back to other spellings only if the exact one has no instances", async (t) => {
+  const { blocked, ok, register } = await startWithChecker(t);
+  const lookup = "GET health/service/orders?passing";
+  const afterChange = async (change: () => Promise<unknown>) => {
+    const waiting = ok(`${lookup}&index=${(await ok(lookup)).index}`);
+    await blocked(1);
+    await change();
+    return (await waiting).json.map((one: { Service: { ID: string } }) => one.Service.ID);
+  };
+  assert.deepEqual(await afterChange(() => register({ Name: "Orders" })), ["Orders"]);
+  assert.deepEqual(await afterChange(() => register({ Name: "ORDERS" })), ["ORDERS", "Orders"]);
+  assert.deepEqual(await afterChange(() => register({ Name: "orders", Check: { TTL: "1h" } })), []);
+  const deregister = (id: string) => afterChange(() => ok(`PUT agent/service/deregister/${id}`));
+  assert.deepEqual(await deregister("orders"), ["ORDERS", "Orders"]);
+  assert.deepEqual(await deregister("ORDERS"), ["Orders"]);
+});

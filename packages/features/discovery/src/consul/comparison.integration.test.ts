@@ -167,6 +167,26 @@ test("the same requests give equivalent responses", { skip: skipWithout("consul"
     await same(line, line.split(" ")[2]);
   }
 
+  const Service = { Service: "Orders", Address: "10.0.0.2", Tags: ["Blue"] };
+  await same("PUT catalog/register", {
+    Node: "Db1",
+    Address: "10.0.0.2",
+    Service,
+    Check: { Name: "up" },
+  });
+  for (const path of [
+    "catalog/service/orders?tag=BLUE",
+    "health/service/ORDERS",
+    "health/checks/WEB",
+    "catalog/node/db1",
+    "catalog/node-services/db1",
+    "health/node/DB1",
+    "agent/health/service/name/WEB",
+  ])
+    await same(`GET ${path}`);
+  await both("PUT session/create", { Node: "Db1", Checks: [], NodeChecks: [] });
+  for (const { json } of await both("GET session/node/db1")) assert.equal(json.length, 1);
+
   for (const line of ["GET status/leader", "GET status/peers"])
     for (const { text } of await both(line)) assert.match(text, /^\[?\s*"[\w.]+:\d+"\s*]?\s*$/);
   const [ours, theirs] = await both("GET agent/self");

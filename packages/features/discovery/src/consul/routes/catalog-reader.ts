@@ -21,7 +21,7 @@ import {
 export interface CatalogQuery {
   /** The cache key of the result, unique within one data center and one user. */
   readonly key: readonly unknown[];
-  /** The only service that the result depends on, if there is one. */
+  /** The only service that the result depends on, in any spelling, if there is one. */
   readonly service?: string;
   /**
    * Renders the result as JSON. The generator must finish reading `services` before it first
@@ -102,7 +102,7 @@ export class CatalogReader {
     const revisions =
       service === undefined
         ? [services.revision, this.view.nodesRevision]
-        : [services.revisionOf(service)];
+        : [services.revisionInAnyCase(service)];
     const tag = [...revisions, authTag].join();
     return { revision: Math.max(...revisions), tag };
   }

@@ -14,6 +14,7 @@ import {
 } from "../filter/selectors.ts";
 import { type ConsulRequest, jsonReply, type Route } from "../http/route.ts";
 import { listJson } from "../model/json.ts";
+import { lookUpNode, lookUpService } from "../model/name-lookup.ts";
 import { nodeNameOf, type Presenter } from "../model/presenter.ts";
 import type { Rendered } from "../model/result-cache.ts";
 import type { CatalogQuery, CatalogReader } from "./catalog-reader.ts";
@@ -107,8 +108,8 @@ const catalogRouteTable: readonly CatalogRoute[] = [
     parameters: ["tag", "node-meta"],
     shape: catalogServiceShape,
     subject: "service name",
-    render: ({ filter, name, presenter, selection, services }) =>
-      listJson(services.instances(name), (instance) =>
+    render: ({ filter, presenter, request, selection, services }) =>
+      listJson(lookUpService(request, services), (instance) =>
         selection.hasInstance(instance) ? [presenter.catalogService(instance)].filter(filter) : [],
       ),
   },
@@ -150,9 +151,9 @@ const catalogRouteTable: readonly CatalogRoute[] = [
     parameters: ["tag", "node-meta", "passing"],
     shape: healthShape,
     subject: "service name",
-    render({ filter, name, presenter, request, selection, services }) {
+    render({ filter, presenter, request, selection, services }) {
       const isPassingOnly = request.query.boolean("passing");
-      return listJson(services.instances(name), (instance) => {
+      return listJson(lookUpService(request, services), (instance) => {
         if (!selection.hasInstance(instance)) return [];
         const node = nodeNameOf(instance);
         const Checks = [
@@ -173,8 +174,8 @@ const catalogRouteTable: readonly CatalogRoute[] = [
     parameters: ["node-meta"],
     shape: checkShape,
     subject: "service name",
-    render: ({ filter, name, presenter, selection, services }) =>
-      listJson(services.instances(name), (instance) =>
+    render: ({ filter, presenter, request, selection, services }) =>
+      listJson(lookUpService(request, services), (instance) =>
         selection.hasInstance(instance) ? presenter.serviceChecks(instance).filter(filter) : [],
       ),
   },
@@ -184,12 +185,7 @@ const catalogRouteTable: readonly CatalogRoute[] = [
     shape: checkShape,
     subject: "node name",
     *render(context) {
-      const nodes = yield* instancesByNode(context);
-      return yield* checksJson(
-        context,
-        nodes.filter(([node]) => node === context.name),
-        "any",
-      );
+      return yield* checksJson(context, yield* namedNodes(context), "any");
     },
   },
   {
@@ -207,10 +203,21 @@ const catalogRouteTable: readonly CatalogRoute[] = [
   },
 ];
 
+/** The nodes that the path names, with their instances. */
+function* namedNodes(context: Context) {
+  return lookUpNode(
+    context.request,
+    context.name,
+    yield* instancesByNode(context),
+    ([node]) => node,
+  );
+}
+
 function* nodeWithServices(context: Context) {
-  const { filter, name, presenter } = context;
-  const instances = new Map(yield* instancesByNode(context)).get(name);
-  if (instances === undefined) return null;
+  const { filter, presenter } = context;
+  const [found] = yield* namedNodes(context);
+  if (found === undefined) return null;
+  const [name, instances] = found;
   const Services = [];
   for (const instance of instances) {
     Services.push(...[presenter.service(instance)].filter(filter));

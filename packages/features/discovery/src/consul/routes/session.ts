@@ -16,6 +16,7 @@ import { KvAccess, preauthorized } from "../kv/access.ts";
 import { Snapshot } from "../kv/snapshot.ts";
 import { MAX_AGENT_BODY_BYTES, MAX_SESSIONS, SESSION_TTL_FACTOR } from "../limits.ts";
 import { listJson } from "../model/json.ts";
+import { lookUpNode } from "../model/name-lookup.ts";
 import { SESSIONS_PREFIX, sessionKey } from "../sessions/keys.ts";
 import {
   checkIdsOf,
@@ -71,7 +72,13 @@ export class SessionRoutes {
       { method: "PUT", path: "session/destroy/", handle: (request) => this.#destroy(request) },
       { method: "PUT", path: "session/renew/", handle: (request) => this.#renew(request) },
       read("list", () => table.all()),
-      read("node/", (request) => table.ofNode(targetOf(request, "node name"))),
+      read("node/", (request) => {
+        const name = targetOf(request, "node name");
+        const exact = table.ofNode(name);
+        return exact.size > 0
+          ? exact
+          : lookUpNode(request, name, [...table.all()], ({ node }) => node);
+      }),
       read("info/", (request) => [table.get(targetOf(request, "session")) ?? []].flat()),
     ];
   }
