@@ -276,3 +276,14 @@ test("a lookup falls back to other spellings only if the exact one has no instan
   assert.deepEqual(await deregister("orders"), ["ORDERS", "Orders"]);
   assert.deepEqual(await deregister("ORDERS"), ["Orders"]);
 });
+
+test("ContentHash depends only on the content of a service", async (t) => {
+  const { ok, register } = await startWithConsul(t);
+  const hashWith = async (Port: number): Promise<string> => {
+    await register({ Name: "web", Port });
+    return (await ok("GET agent/service/web")).json.ContentHash;
+  };
+  const first = await hashWith(80);
+  assert.notEqual(await hashWith(81), first);
+  assert.equal(await hashWith(80), first);
+});

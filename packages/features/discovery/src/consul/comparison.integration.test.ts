@@ -191,6 +191,14 @@ test("the same requests give equivalent responses", { skip: skipWithout("consul"
     for (const { text } of await both(line)) assert.match(text, /^\[?\s*"[\w.]+:\d+"\s*]?\s*$/);
   const [ours, theirs] = await both("GET agent/self");
   for (const { json } of [ours, theirs]) assert.match(json.Config.Version, /^1\.\d+\.\d+/);
+  for (const field of Object.keys(theirs.json.Config))
+    assert.ok(field in ours.json.Config || /BuildDate|BindAddr/.test(field), field);
+  const { Name, Addr, Port, Tags } = theirs.json.Member;
+  for (const member of [ours.json.Member, (await kvorum.ok("GET agent/members")).json[0]]) {
+    assert.deepEqual(Object.keys(member), Object.keys(theirs.json.Member));
+    assert.deepEqual({ ...member, Name, Addr, Port, Tags }, theirs.json.Member);
+  }
+  await same("GET agent/service/w1");
   for (const field of ["Datacenter", "NodeName"])
     assert.equal(ours.json.Config[field], theirs.json.Config[field]);
   for (const line of [

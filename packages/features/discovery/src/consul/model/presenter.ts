@@ -24,9 +24,14 @@ export interface ConsulCheck {
   readonly ServiceName: string;
   readonly ServiceTags: readonly string[];
   readonly Type: string;
+  readonly ExposedPort: number;
+  readonly Definition: object;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
+
+/** The proxy settings that Consul sends for a service that is not a proxy. */
+const NO_PROXY = { Mode: "", MeshGateway: {}, Expose: {} };
 
 type CheckFields = Pick<ConsulCheck, "CheckID" | "Name" | "Status"> & Partial<ConsulCheck>;
 
@@ -99,6 +104,8 @@ export class Presenter {
         Warning: definition?.warningWeight ?? weight,
       },
       EnableTagOverride: enableTagOverride,
+      Proxy: NO_PROXY,
+      Connect: {},
       Locality: locality ?? undefined,
       CreateIndex: instance.createRevision,
       ModifyIndex: keys.definition?.revision ?? instance.modRevision,
@@ -122,6 +129,8 @@ export class Presenter {
       ServiceMeta: service.Meta,
       ServicePort: service.Port,
       ServiceEnableTagOverride: service.EnableTagOverride,
+      ServiceProxy: service.Proxy,
+      ServiceConnect: service.Connect,
       ServiceLocality: service.Locality,
       CreateIndex: service.CreateIndex,
       ModifyIndex: service.ModifyIndex,
@@ -233,6 +242,8 @@ function withDefaults(
     ServiceName: "",
     ServiceTags: [],
     Type: "",
+    ExposedPort: 0,
+    Definition: {},
     CreateIndex: 1,
     ModifyIndex: 1,
     ...fields,

@@ -1,5 +1,6 @@
 /** The reads of `/v1/agent/`, which show the client's node. */
 
+import { createHash } from "node:crypto";
 import { type HealthState, type Instance, isAgentRecord, worstState } from "@kvorum/catalog";
 import { httpError } from "../errors.ts";
 import { compileFilter, type Filter } from "../filter/filter.ts";
@@ -9,6 +10,7 @@ import type { AgentIndex } from "../model/agent-index.ts";
 import { listJson, objectJson } from "../model/json.ts";
 import { nodeIdOf, nodeNameOf, Presenter } from "../model/presenter.ts";
 import type { CatalogReader } from "./catalog-reader.ts";
+import { clientMember } from "./members.ts";
 
 /** The newest release that this API was compared with. Clients select features by it. */
 const CONSUL_VERSION = "1.22.0";
@@ -21,6 +23,9 @@ export function agentReadRoutes(reader: CatalogReader, index: AgentIndex): Route
   const serviceOf = (presenter: Presenter, instance: Instance) => ({
     ...presenter.service(instance),
     Datacenter: datacenter,
+    // Consul's agent routes have these fields only for the services of a mesh.
+    Proxy: undefined,
+    Connect: undefined,
   });
   /** The checks of the node that an agent runs, and its maintenance. */
   const nodeChecksOf = (presenter: Presenter, node: string) =>
@@ -94,12 +99,16 @@ export function agentReadRoutes(reader: CatalogReader, index: AgentIndex): Route
         jsonReply({
           Config: {
             Datacenter: datacenter,
+            PrimaryDatacenter: datacenter,
             NodeName: node,
             NodeID: nodeIdOf(datacenter, node),
+            Revision: "",
             Server: true,
             Version: CONSUL_VERSION,
           },
-          Member: { Name: node, Addr: clientHost, Status: 1 },
+          DebugConfig: {},
+          Member: clientMember(node, clientHost, datacenter),
+          Stats: {},
           Meta: {},
         }),
     },
@@ -125,7 +134,10 @@ export function agentReadRoutes(reader: CatalogReader, index: AgentIndex): Route
           .withServiceId(request.node, id)
           .find((one) => presenter.isVisible(one));
         if (instance === undefined) throw httpError(404, `unknown service ID: ${id}`);
-        return jsonReply(serviceOf(presenter, instance));
+        const service = serviceOf(presenter, instance);
+        const content = JSON.stringify({ ...service, CreateIndex: 0, ModifyIndex: 0 });
+        const ContentHash = createHash("sha256").update(content).digest("hex").slice(0, 16);
+        return jsonReply({ ContentHash, ...service });
       },
     },
     health("id"),

@@ -8,6 +8,26 @@ import type { CatalogReader } from "./catalog-reader.ts";
 /** Serf's member statuses. */
 const [ALIVE, FAILED] = [1, 4];
 
+/** The gossip versions that Consul 1.x reports. Typed clients require these fields. */
+const PROTOCOL_VERSIONS = {
+  ProtocolMin: 1,
+  ProtocolMax: 5,
+  ProtocolCur: 2,
+  DelegateMin: 2,
+  DelegateMax: 5,
+  DelegateCur: 4,
+};
+
+/** Presents a host that is not a member of the cluster. */
+export const clientMember = (name: string, address: string, dc: string, hasFailed = false) => ({
+  Name: name,
+  Addr: address,
+  Port: 0,
+  Tags: { role: "node", dc },
+  Status: hasFailed ? FAILED : ALIVE,
+  ...PROTOCOL_VERSIONS,
+});
+
 export function memberRoutes(host: ExtensionHost, reader: CatalogReader): Route[] {
   const dc = reader.view.layout.datacenter;
   // Concurrent requests share one round of status requests to the other members.
@@ -32,19 +52,16 @@ export function memberRoutes(host: ExtensionHost, reader: CatalogReader): Route[
             Port: address?.port ?? 0,
             Tags: { role: "consul", dc, build },
             Status: report.state === "unreachable" ? FAILED : ALIVE,
+            ...PROTOCOL_VERSIONS,
           };
         });
         const hasFailed = (name: string) => catalog.nodeFacts(name).node?.hasFailed === true;
         const agents = isWan
           ? []
           : catalog.nodes().filter(({ name, hasAgent }) => hasAgent || hasFailed(name));
-        const clients = agents.map(({ name, address }) => ({
-          Name: name,
-          Addr: address,
-          Port: 0,
-          Tags: { role: "node", dc },
-          Status: hasFailed(name) ? FAILED : ALIVE,
-        }));
+        const clients = agents.map(({ name, address }) =>
+          clientMember(name, address, dc, hasFailed(name)),
+        );
         return jsonReply([...(await Promise.all(servers)), ...clients]);
       },
     },

@@ -26,9 +26,8 @@ const isConsulService = (item: unknown): boolean => (item as Json | null)?.["Ser
 export const differences: Readonly<Record<string, Rule>> = {
   Fields: {
     object(object) {
-      omit(object, "Proxy", "Connect", "ServiceProxy", "ServiceConnect", "ContentHash");
       omit(object, "lan_ipv4", "wan_ipv4", "consul-network-segment", "consul-version");
-      if ("CheckID" in object) omit(object, "Definition", "Interval", "Timeout", "ExposedPort");
+      if ("CheckID" in object) omit(object, "Definition", "Interval", "Timeout");
       if ("Results" in object)
         omit(
           object,
@@ -56,6 +55,7 @@ export const differences: Readonly<Record<string, Rule>> = {
   Values: {
     object(object) {
       omit(object, "CreateIndex", "ModifyIndex");
+      if ("ContentHash" in object) object["ContentHash"] = "hash";
       if ("Node" in object && "Datacenter" in object) omit(object, "ID");
       if (typeof object["What"] === "string")
         object["What"] = object["What"].replace(/\d+ != \d+/, "");
