@@ -8,6 +8,8 @@ export const API_PREFIX = "/api/v1";
 export const MAX_CONCURRENT_PAGES = 16;
 /** The largest response of a transaction or another single call. Larger reads must use pages. */
 export const MAX_CALL_RESPONSE_BYTES = 16 << 20;
+/** A response may also hold this many of the largest values: a new and a previous one, plus metadata. */
+export const VALUES_PER_RESPONSE = 3;
 /** Responses of at least this size count against MAX_UNSENT_BYTES until the client has read them. */
 export const TRACKED_RESPONSE_BYTES = 16 << 10;
 /** A client is disconnected if it does not read any data of a pending response for this long. */

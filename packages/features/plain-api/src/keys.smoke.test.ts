@@ -242,6 +242,7 @@ test("a transaction cannot make the member buffer an unbounded response", async 
     body: { do: [{ getAll: { prefix: "large/" } }] },
   });
   assert.deepEqual([json.status, json.code], [413, "ResponseTooLarge"]);
+  assert.match(json.detail, /in pages with GET \/api\/v1\/range/);
   const page = (await api.send("GET /range?prefix=large/")).json;
   assert.deepEqual([page.entries.length, typeof page.cursor], [4, "string"]);
 });

@@ -8,6 +8,9 @@ import { containsSecrets, withoutQuery } from "../model/secrets.ts";
 import type { CatalogView } from "../view/catalog-view.ts";
 import type { CatalogNode, Instance } from "../view/instance.ts";
 
+export const INCOMPLETE_CATALOG =
+  "the catalog exceeds its memory limits, so some of its keys are ignored; list them with 'etcdctl get --prefix kvorum/catalog/', and remove instances with 'kvorum service deregister'";
+
 export interface CheckReport extends CheckStatus {
   readonly type: Check["type"];
   readonly name: string;
@@ -126,8 +129,7 @@ export function catalogWarnings(view: CatalogView): string[] {
     warnings.push(
       "the headers or query of a check are visible to readers of its service; run 'kvorum service grant' again and register the instance again",
     );
-  if (view.isIncomplete)
-    warnings.push("the catalog exceeds its memory limits, so some of its keys are ignored");
+  if (view.isIncomplete) warnings.push(INCOMPLETE_CATALOG);
   const layouts = [...view.checkers.values()].map(
     ({ value }) => `${value.datacenter}/${value.prefix}`,
   );

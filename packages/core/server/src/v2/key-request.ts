@@ -70,7 +70,11 @@ export function readKeyRequest(options: {
   // Normalize the key first, so that `..` cannot escape the root directory of the user keys.
   const path = cleanPath(USER_ROOT + cleanPath(options.key));
   if (path.split("/").length > MAX_KEY_PARTS) {
-    throw new KeyRequestError("invalidField", `a key has at most ${MAX_KEY_PARTS} parts`);
+    const advice = "read or delete a deeper one through a parent, with recursive=true";
+    throw new KeyRequestError(
+      "invalidField",
+      `a key has at most ${MAX_KEY_PARTS} parts; ${advice}`,
+    );
   }
   const isRead = method === "GET" || method === "HEAD";
   return {

@@ -50,6 +50,11 @@ export function describe(problem: Problem): { status: number; message: string } 
       };
     case "PermissionDenied":
       return { status: 403, message: "Permission denied" };
+    case "TooManyOps":
+      return {
+        status: problem.status,
+        message: `${problem.message}; raise --max-txn-ops, split the transaction, or replace get-tree with ?recurse`,
+      };
     case "NoLeader":
       return { status: 500, message: "No cluster leader" };
     default:

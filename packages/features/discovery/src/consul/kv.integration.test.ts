@@ -99,3 +99,19 @@ test("a blocking query is released when its client disconnects, and does not del
     [503, 503],
   );
 });
+
+test("a value above 16 MiB can be read and replaced if --max-request-bytes admits it", async (t) => {
+  const { ok, url } = await startWithConsul(t, [`--max-request-bytes=${18 << 20}`]);
+  const body = "x".repeat(17 << 20);
+  await ok("PUT kv/a", { body });
+  assert.equal((await ok("GET kv/a?raw")).text.length, body.length);
+  assert.ok((await (await fetch(`${url}/api/v1/keys/consul/a`)).text()).length >= body.length);
+  assert.equal((await ok("PUT kv/a", { body: "small" })).json, true);
+});
+
+test("a get-tree that exceeds --max-txn-ops names ?recurse", async (t) => {
+  const { ok, send } = await startWithConsul(t, ["--max-txn-ops=2"]);
+  for (const name of ["a", "b", "c"]) await ok(`PUT kv/${name}`);
+  const body = [{ KV: { Verb: "get-tree" } }, { KV: { Verb: "delete-tree" } }];
+  assert.match((await send("PUT txn", { body })).text, /too many operations.*\?recurse/);
+});

@@ -11,7 +11,7 @@ import {
   type LocalCaller,
   type LocalStream,
 } from "@kvorum/server-core/extension";
-import { AUTH_CHANGE_ATTEMPTS, MAX_CALL_RESPONSE_BYTES } from "../limits.ts";
+import { AUTH_CHANGE_ATTEMPTS, MAX_CALL_RESPONSE_BYTES, VALUES_PER_RESPONSE } from "../limits.ts";
 import { isProblem, Problem, problemOfCall } from "../problems.ts";
 
 export interface Caller extends Pick<LocalCaller, "address" | "identity" | "metadata" | "sender"> {
@@ -30,6 +30,8 @@ export interface CallOptions {
   readonly isStale?: boolean;
   /** Replaces the default limit on the size of a response. */
   readonly maxResponseBytes?: number;
+  /** How else to get the data. It is appended to the error if the response exceeds the limit. */
+  readonly ifTooLarge?: string;
 }
 
 export class Calls {
@@ -78,7 +80,7 @@ export class Calls {
         this.revision = (response as HasHeader).header?.revision || this.revision;
         return response;
       } catch (error) {
-        const problem = this.#convert(error, method.kind);
+        const problem = this.#convert(error, method.kind, options.ifTooLarge);
         if (attempt === AUTH_CHANGE_ATTEMPTS || !isProblem(problem, "AuthOldRevision"))
           throw problem;
       } finally {
@@ -103,7 +105,7 @@ export class Calls {
       sender: this.caller.sender,
       identity: options.identity ?? identity,
       metadata: options.isStale === true ? metadata : [...metadata, ["hasleader", "true"]],
-      maxResponseBytes: options.maxResponseBytes ?? MAX_CALL_RESPONSE_BYTES,
+      maxResponseBytes: options.maxResponseBytes ?? maxResponseBytesOf(this.host),
     });
     this.#open.add(stream);
     return stream;
@@ -147,14 +149,19 @@ export class Calls {
     if (this.#canceled !== null) throw this.#canceled;
   }
 
-  #convert(error: unknown, kind: "read" | "write"): unknown {
+  #convert(error: unknown, kind: "read" | "write", advice = "use the gRPC API"): unknown {
     if (!(error instanceof LocalCallError)) return error;
     if (this.#canceled !== null) return this.#canceled;
     if (!error.isResponseTooLarge)
       return problemOfCall(error.status, error.message, kind, error.detail);
     const outcome = kind === "read" ? "did not happen" : "may have happened";
-    return new Problem("ResponseTooLarge", error.message, { outcome });
+    return new Problem("ResponseTooLarge", `${error.message}; ${advice}`, { outcome });
   }
+}
+
+/** The limit grows with `--max-request-bytes`, so that any value that can be written can be read. */
+function maxResponseBytesOf({ config }: ExtensionHost): number {
+  return Math.max(MAX_CALL_RESPONSE_BYTES, VALUES_PER_RESPONSE * config.maxRequestBytes);
 }
 
 interface HasHeader {

@@ -76,7 +76,8 @@ export const listLeases = route({
       return jsonReply(200, await withTimes(calls, page));
     }
     return await output.budget.withPageSlot(async () => {
-      const { leases } = await calls.call(lease.leases, {});
+      const ifTooLarge = "read the leases in pages with details=true";
+      const { leases } = await calls.call(lease.leases, {}, { ifTooLarge });
       return jsonReply(200, { leases: leases.map(({ ID }) => leaseText(ID)) });
     });
   },
@@ -113,7 +114,9 @@ export const getLease = route({
   },
   async handle({ target, query, calls, output }) {
     const ID = idOf(target);
-    const read = () => calls.call(lease.timeToLive, { ID, keys: query.keys === true });
+    const ifTooLarge = "list the keys with etcdctl lease timetolive --keys";
+    const read = () =>
+      calls.call(lease.timeToLive, { ID, keys: query.keys === true }, { ifTooLarge });
     const isLarge = query.keys === true && calls.host.replica.leases.keysCount(ID) > 1;
     const { TTL, grantedTTL, keys } = await (isLarge ? output.budget.withPageSlot(read) : read());
     if (TTL < 0) throw new Problem("LeaseNotFound");

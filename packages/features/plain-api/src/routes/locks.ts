@@ -217,9 +217,10 @@ export const inspect = route({
     ),
   },
   async handle({ target: name, calls, output }) {
+    const ifTooLarge = "read the waiters in pages with GET /api/v1/range?prefix=NAME/";
     const order = { sortTarget: pb.SortTarget.CREATE, sortOrder: pb.SortOrder.ASCEND };
     const { kvs } = await output.budget.withPageSlot(() =>
-      calls.call(kv.range, { ...queueRange(name), ...order }),
+      calls.call(kv.range, { ...queueRange(name), ...order }, { ifTooLarge }),
     );
     const [holder = null, ...waiters] = kvs
       .filter((entry) => isWaiter(name, entry))

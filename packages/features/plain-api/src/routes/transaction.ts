@@ -109,6 +109,7 @@ export const transaction = route({
       const response = await calls.call(
         { ...kv.txn, kind: parsed.writes ? "write" : "read" },
         parsed.request,
+        { ifTooLarge: "read large ranges in pages with GET /api/v1/range" },
       );
       const { succeeded, results } = parsed.resultOf(response);
       const { revision } = calls;

@@ -240,7 +240,10 @@ async function firstRevisions(
       bytes += added;
       if (!output.hold(added)) throw new Problem("TooManyRequests");
       if (bytes > MAX_POLLED_REVISION_BYTES)
-        throw new Problem("ResponseTooLarge", `revision ${revision} is too large for polling`);
+        throw new Problem(
+          "ResponseTooLarge",
+          `revision ${revision} is too large for polling; stream it with GET /api/v1/watch`,
+        );
       if (!more && bytes >= MAX_PAGE_BYTES) return result;
     }
     if (batch.at(-1)?.more === false) break;

@@ -88,6 +88,7 @@ export class KvPlan {
   readonly #lockChanges = new Map<string, Buffer | null>();
   #deletedTrees: Interval[] = [];
   #readBytes = 0;
+  #maxReadBytes = MAX_KV_LIST_BYTES;
 
   constructor(snapshot: Snapshot, access: KvAccess) {
     this.#snapshot = snapshot;
@@ -96,6 +97,9 @@ export class KvPlan {
 
   /** Runs with `runSliced`. As in Consul, a failed operation does not stop the evaluation. */
   *evaluate(operations: readonly KvOperation[]): Generator<void, void, void> {
+    // An operation on one key cannot be split, and the size of a value bounds it.
+    if (operations.length === 1 && operations[0]!.verb !== "get-tree")
+      this.#maxReadBytes = Infinity;
     // Consul checks the lock delays first, and reports nothing else if one applies.
     for (const [at, { verb, key }] of operations.entries()) {
       if (verb !== "lock" || this.#read(lockDelayKey(key)) === null) continue;
@@ -212,7 +216,7 @@ export class KvPlan {
 
   #count(bytes: number): void {
     this.#readBytes += KV_ENTRY_OVERHEAD_BYTES + bytes;
-    if (this.#readBytes > MAX_KV_LIST_BYTES) throw transactionTooLarge();
+    if (this.#readBytes > this.#maxReadBytes) throw transactionTooLarge();
   }
 
   #get(key: Buffer): KvEntry | null {

@@ -1,6 +1,12 @@
 /** The writes of the agent routes, which act on the client's node. */
 
-import { type CheckResult, definitionKey, type Instance, NODE_CHECKS } from "@kvorum/catalog";
+import {
+  type CheckResult,
+  definitionKey,
+  type Instance,
+  NODE_CHECKS,
+  INCOMPLETE_CATALOG,
+} from "@kvorum/catalog";
 import { Problem } from "@kvorum/feature-kit";
 import type { VisibleCatalog } from "../../member/api/visible-catalog.ts";
 import { httpError } from "../errors.ts";
@@ -150,7 +156,7 @@ export class AgentWriter {
       .withServiceId(this.#request.node, id)
       .filter((instance) => catalog.instance(instance) !== null);
     const [first, ...others] = writable(catalog, visible);
-    if (first === undefined) throw this.#unknown(`service ID ${JSON.stringify(id)}`);
+    if (first === undefined) throw this.#unknown(catalog, `service ID ${JSON.stringify(id)}`);
     return [first, ...others];
   }
 
@@ -159,15 +165,16 @@ export class AgentWriter {
       .withCheckId(this.#request.node, checkId)
       .filter((owner) => catalog.canRead(definitionKey(owner)));
     const [instance] = writable(catalog, visible);
-    if (instance === undefined) throw this.#unknown(`check ID ${JSON.stringify(checkId)}`);
+    if (instance === undefined) throw this.#unknown(catalog, `check ID ${JSON.stringify(checkId)}`);
     return instance;
   }
 
-  #unknown(subject: string): Problem {
+  #unknown({ view }: VisibleCatalog, subject: string): Problem {
     const scope = this.#index.isClusterScope
       ? ""
       : ` among those registered from ${this.#request.node}`;
-    return httpError(404, `Unknown ${subject}${scope}`);
+    const hint = view.isIncomplete ? `; ${INCOMPLETE_CATALOG}` : "";
+    return httpError(404, `Unknown ${subject}${scope}${hint}`);
   }
 
   /** IDs are unique even among hidden instances, or a caller could divert their heartbeats. */
