@@ -6,8 +6,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
-import { freePorts, PeerProcess, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import { PeerProcess, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { startWithChecker, startWithConsul } from "./testing/consul-member.ts";
+import { startVault } from "./testing/vault.ts";
 
 function pathsIn(t: TestContext): (name: string) => string {
   const directory = TemporaryDirectory.create({ name: "consul-tools" });
@@ -90,43 +91,19 @@ test("Vault stores its data, registers itself and fails over", {
   skip: skipWithout("vault"),
 }, async (t) => {
   const { ok, port } = await startWithChecker(t);
-  const path = pathsIn(t);
-  const ports = await freePorts(4);
-  const start = (at: number) => {
-    const [address, cluster_address] = [0, 2].map((offset) => `127.0.0.1:${ports[at + offset]}`);
-    const config = {
-      storage: { consul: { address: `127.0.0.1:${port}` } },
-      listener: { tcp: { address, cluster_address, tls_disable: true } },
-      api_addr: `http://${address}`,
-      cluster_addr: `https://${cluster_address}`,
-      disable_mlock: true,
-    };
-    writeFileSync(path(`${at}.json`), JSON.stringify(config));
-    const peer = new PeerProcess("vault", ["server", `-config=${path(`${at}.json`)}`]);
-    t.after(() => peer.stop());
-    const call = (route: string, token = "", body?: object) =>
-      peer.eventually(async () => {
-        const request = {
-          method: body ? "PUT" : "GET",
-          headers: { "x-vault-token": token },
-          body: body ? JSON.stringify(body) : null,
-        };
-        const response = await fetch(`http://${address}/v1/${route}`, request);
-        const text = await response.text();
-        assert.ok(response.ok, `${route}: ${text}`);
-        return JSON.parse(text || "null");
-      });
+  const start = async () => {
+    const { peer, call, port: vaultPort } = await startVault(t, port);
     const isActive = () =>
       peer.eventually(async () => {
         const { json } = await ok("GET health/service/vault?passing&tag=active");
         assert.deepEqual(
           json.map((one: { Service: { Port: number } }) => one.Service.Port),
-          [ports[at]],
+          [vaultPort],
         );
       });
     return { peer, call, isActive };
   };
-  const [first, second] = [start(0), start(1)];
+  const [first, second] = [await start(), await start()];
   const { keys, root_token: token } = await first.call("sys/init", "", {
     secret_shares: 1,
     secret_threshold: 1,
