@@ -57,17 +57,18 @@ function assertEntries(entries: unknown, names = NAMES): void {
 test("a large listing is streamed at one revision, and stalled clients block no other", async (t) => {
   const { etcd, ok, open, send } = await startWithValues(t);
   // There are more clients than page slots.
-  const [first, ...others] = await Promise.all(
+  const stalled = await Promise.all(
     Array.from({ length: 17 }, () => open("big/?recurse")),
   );
   const pretty = await ok("GET kv/big/?recurse&pretty");
   assert.ok(pretty.text === `${JSON.stringify(pretty.json, null, 4)}\n`);
   assert.deepEqual([pretty.headers["transfer-encoding"], pretty.index], ["chunked", 21]);
   assert.deepEqual((await ok("GET kv/big/?keys")).json, NAMES);
-  for (const response of others) response.destroy();
+  for (const response of stalled) response.destroy();
+  const started = await open("big/?recurse");
   await etcd.delete("consul/big/29");
   for (const name of ["28", "99"]) await etcd.put(`consul/big/${name}`, "new");
-  assertEntries(await json(first!));
+  assertEntries(await json(started));
   const { status, text } = await send("PUT txn", {
     body: [{ KV: { Verb: "get-tree", Key: "big/" } }],
   });

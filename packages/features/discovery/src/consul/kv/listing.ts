@@ -16,7 +16,7 @@ import { type Listing, type Page, scanPage } from "./listing-scan.ts";
 const PAGE_COPIES = 2;
 /** The protobuf tag of `RangeResponse.kvs`. */
 const KVS_TAG = 18;
-/** Decoding all entries at once would take many times the response's size on the heap. */
+/** Decoding all entries together would take many times the response's size on the heap. */
 const undecodedRange = { ...kv.range, decode: (bytes: Uint8Array) => bytes };
 
 /** Returns null if the listing is empty. @throws Problem */
