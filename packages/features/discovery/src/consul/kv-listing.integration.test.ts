@@ -57,9 +57,7 @@ function assertEntries(entries: unknown, names = NAMES): void {
 test("a large listing is streamed at one revision, and stalled clients block no other", async (t) => {
   const { etcd, ok, open, send } = await startWithValues(t);
   // There are more clients than page slots.
-  const stalled = await Promise.all(
-    Array.from({ length: 17 }, () => open("big/?recurse")),
-  );
+  const stalled = await Promise.all(Array.from({ length: 17 }, () => open("big/?recurse")));
   const pretty = await ok("GET kv/big/?recurse&pretty");
   assert.ok(pretty.text === `${JSON.stringify(pretty.json, null, 4)}\n`);
   assert.deepEqual([pretty.headers["transfer-encoding"], pretty.index], ["chunked", 21]);

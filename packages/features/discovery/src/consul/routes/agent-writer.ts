@@ -3,9 +3,9 @@
 import {
   type CheckResult,
   definitionKey,
+  INCOMPLETE_CATALOG,
   type Instance,
   NODE_CHECKS,
-  INCOMPLETE_CATALOG,
 } from "@kvorum/catalog";
 import { Problem } from "@kvorum/feature-kit";
 import type { VisibleCatalog } from "../../member/api/visible-catalog.ts";
