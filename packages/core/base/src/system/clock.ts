@@ -42,7 +42,9 @@ export const unreferencedTimers: Timers = unboundedTimers({
   after(delayMs, callback) {
     const timer = setTimeout(callback, delayMs);
     timer.unref();
-    return { cancel: () => clearTimeout(timer) };
+    // Node.js has one list of timers for each duration. If the timer is unreferenced when it is
+    // cleared, its empty list stays in memory until the timer would have fired.
+    return { cancel: () => clearTimeout(timer.ref()) };
   },
   soon: (callback) => referencedTimers.soon(callback),
 });

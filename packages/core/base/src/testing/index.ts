@@ -3,6 +3,7 @@ export { boundToThisProcess } from "./bound-child.ts";
 export { DatagramReceiver, type ReceivedDatagram } from "./datagram-receiver.ts";
 export { IS_DRILL } from "./drills.ts";
 export { FakeTime, settled } from "./fake-time.ts";
+export { collectGarbage } from "./garbage.ts";
 export { isGoRelease, skipWithoutGo34 } from "./go-program.ts";
 export { ManualLoop } from "./manual-loop.ts";
 export { type NameScript, NameServer } from "./name-server.ts";
