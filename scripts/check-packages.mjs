@@ -6,6 +6,7 @@ import { dirname, join, relative, sep } from "node:path";
 import { citationFindings } from "./citations.mjs";
 import { folderCircles } from "./import-circles.mjs";
 import { folderLayers, groupOrderFindings, layers } from "./layers.mjs";
+import { signalFindings } from "./signal-leaks.mjs";
 import {
   isTestCode,
   packagesFolder,
@@ -111,6 +112,7 @@ function* importFindings(source, workspace, specifier) {
 
 function* productFindings({ path, text, isPure, isBrowser }) {
   if (isBrowser && /"node:|\bBuffer\b|\bprocess\./.test(text)) yield "browser code uses Node.js";
+  if (!isBrowser) yield* signalFindings(text);
   for (const [pattern, what] of isPure ? BANNED_IN_PURE : []) {
     if (pattern.test(text)) yield `a pure file uses ${what}`;
   }

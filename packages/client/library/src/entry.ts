@@ -90,6 +90,19 @@ export class Entry<Value = string> {
 }
 
 /**
+ * Replaces the bytes of `entry` with copies, and returns it. Call it before keeping an entry for long,
+ * because its bytes are views that retain a whole response or a connection's read buffer.
+ *
+ * @internal
+ */
+export function ownBytes<Value>(entry: Entry<Value>): Entry<Value> {
+  // The slice() method of a Buffer returns a view.
+  const keyBytes = Uint8Array.prototype.slice.call(entry.keyBytes);
+  const valueBytes = Uint8Array.prototype.slice.call(entry.valueBytes);
+  return Object.assign(entry, { keyBytes, valueBytes });
+}
+
+/**
  * Returns a ValueError that names the key whose value failed to decode with `error`.
  *
  * @internal

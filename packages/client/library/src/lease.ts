@@ -11,6 +11,7 @@
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import { queueMicrotask } from "@kvorum/base/microtask";
 import { checkOptions } from "@kvorum/base/options";
+import { onAbortUntil } from "@kvorum/base/system";
 import {
   allowManyListeners,
   type Client,
@@ -76,13 +77,11 @@ export class Lease {
     this.#cleanup = new CleanupRunner(client.closing, ports.timers);
     this.#expiresMs = granted.sentMs + granted.ttlSeconds * 1000;
     allowManyListeners(this.signal);
-    // Avoid AbortSignal.any(), which on Node.js 20 would leak memory for the lifetime of the
-    // client. The loss of the lease is reported only after close() has returned, because a listener
-    // may make another call.
-    const { closing } = client;
-    const onClosing = (): void => queueMicrotask(() => this.#lose("the client was closed"));
-    if (closing.aborted) onClosing();
-    else closing.addEventListener("abort", onClosing, { once: true, signal: this.signal });
+    // The loss of the lease is reported only after close() has returned, because a listener may make
+    // another call.
+    onAbortUntil(client.closing, this.signal, () =>
+      queueMicrotask(() => this.#lose("the client was closed")),
+    );
     this.#watchExpiry();
     void this.#renew();
   }

@@ -15,6 +15,7 @@
  */
 
 import type { Clock, Random, Timers } from "@kvorum/base";
+import { allowManyListeners } from "@kvorum/base/system";
 import {
   DecodeError,
   errorTable,
@@ -49,7 +50,6 @@ import { auth, lease, type Method } from "./methods.ts";
 import { pause } from "./pause.ts";
 import { type Send, sendHedgedRead, sendRequest } from "./send-request.ts";
 import { type AbortReason, LAST_DEADLINE, SharedLogin } from "./shared-login.ts";
-import { allowManyListeners } from "./shared-signal.ts";
 import { referencedTimers, systemClock, systemRandom } from "./system-ports.ts";
 import { type MemberStream, type StreamAttempt, TypedStream } from "./typed-stream.ts";
 

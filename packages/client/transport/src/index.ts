@@ -1,4 +1,6 @@
 /** The client library: one Client for a cluster, its methods, watches and leases. */
+
+export { allowManyListeners } from "@kvorum/base/system";
 export {
   CallFailure,
   type CallMetadata,
@@ -52,7 +54,6 @@ export { asClientErrors, ClientRecipeCalls, type RecipeCallsOptions } from "./re
 export { type ReadTls, renewingConnector } from "./renewing-connector.ts";
 export { type Retried, retryWrite } from "./retry-write.ts";
 export { shareIdentity } from "./shared-identity.ts";
-export { allowManyListeners } from "./shared-signal.ts";
 export {
   type FoundEndpoints,
   findEndpoints,

@@ -9,6 +9,7 @@
  */
 
 import type { TimerHandle } from "@kvorum/base";
+import { joinSignals } from "@kvorum/base/system";
 import { errorTable, type etcdserverpb } from "@kvorum/proto";
 import type { CallOptions, Client } from "./client.ts";
 import { ClientError } from "./errors.ts";
@@ -83,12 +84,21 @@ export async function* keepAlive(
   leaseId: bigint,
   options: { signal?: AbortSignal; ttlSeconds?: number } = {},
 ): AsyncGenerator<KeepAliveResponse, void, void> {
+  const { signal, part } = joinSignals(options.signal ?? client.closing, client.closing);
+  try {
+    yield* renewUntilAborted(client, leaseId, signal, options.ttlSeconds);
+  } finally {
+    part();
+  }
+}
+
+async function* renewUntilAborted(
+  client: Client,
+  leaseId: bigint,
+  signal: AbortSignal,
+  ttlSeconds: number | undefined,
+): AsyncGenerator<KeepAliveResponse, void, void> {
   const { clock, timers } = client;
-  const signal =
-    options.signal === undefined
-      ? client.closing
-      : AbortSignal.any([options.signal, client.closing]);
-  const { ttlSeconds } = options;
   let ttlMs = ttlSeconds === undefined ? UNKNOWN_LEASE_TTL_MS : ttlSeconds * 1000;
   let aliveUntilMs = ttlSeconds === undefined ? Infinity : clock.monotonicMs() + ttlMs;
   const remainingMs = () => Math.max(0, aliveUntilMs - clock.monotonicMs());

@@ -1,7 +1,7 @@
 /** Abortable delays between attempts. */
 
 import type { Timers } from "@kvorum/base";
-import { allowManyListeners } from "./shared-signal.ts";
+import { allowManyListeners } from "@kvorum/base/system";
 import { referencedTimers } from "./system-ports.ts";
 
 /** Resolves after `pauseMs`, or immediately when the signal is aborted. */

@@ -1,5 +1,6 @@
 /** Maintenance operations on a member's stored state, for operators and client-facing services. */
 
+import { joinSignals } from "@kvorum/base/system";
 import type { StoredHash } from "@kvorum/store";
 import { startTimer, timedJob } from "@kvorum/telemetry";
 import type { BackgroundTasks } from "./background/background-tasks.ts";
@@ -73,13 +74,15 @@ export class StateMaintenance implements Maintenance {
   async exportDatabase(unwanted?: AbortSignal): Promise<StreamedDatabase> {
     const { disk, files, environment } = this.#options;
     const closed = startTimer(environment.metrics.backendSnapshotDuration, environment.clock);
-    const database = await files.run((stopping) => {
-      const signal = unwanted === undefined ? stopping : AbortSignal.any([stopping, unwanted]);
-      return streamDatabase(disk, {
-        timers: environment.timers,
-        logger: environment.logger,
-        signal,
-      });
+    const database = await files.run(async (stopping) => {
+      const { timers, logger } = environment;
+      const { signal, part } = joinSignals(stopping, unwanted ?? stopping);
+      try {
+        return onClose(await streamDatabase(disk, { timers, logger, signal }), part);
+      } catch (error) {
+        part();
+        throw error;
+      }
     });
     return onClose(database, closed);
   }

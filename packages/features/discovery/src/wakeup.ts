@@ -1,5 +1,5 @@
 import type { Timers } from "@kvorum/base";
-import { referencedTimers } from "@kvorum/base/system";
+import { onAbortUntil, referencedTimers } from "@kvorum/base/system";
 import { pause } from "@kvorum/client";
 
 /** Wakes a loop. Notifications that arrive while the loop is busy are merged, and never lost. */
@@ -22,7 +22,7 @@ export class Wakeup {
     if (!this.#isPending && !signal.aborted) {
       const woken = new AbortController();
       this.#resolve = () => woken.abort();
-      signal.addEventListener("abort", this.#resolve, { signal: woken.signal });
+      onAbortUntil(signal, woken.signal, this.#resolve);
       await pause(timeoutMs, woken.signal, this.#timers);
       woken.abort();
     }

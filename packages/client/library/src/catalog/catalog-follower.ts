@@ -1,3 +1,4 @@
+import { onAbortUntil } from "@kvorum/base/system";
 import {
   type CatalogLayout,
   type CatalogView,
@@ -120,8 +121,7 @@ export class CatalogFollower<
     this.#advance(loaded);
     if (outer.aborted) return;
     const stop = new AbortController();
-    allowManyListeners(outer);
-    outer.addEventListener("abort", () => stop.abort(), { signal: stop.signal });
+    onAbortUntil(outer, stop.signal, () => stop.abort());
     this.#feeds = prefixes.map((prefix) => ({
       watch: this.#store.follow({ prefix }, loaded, { signal: stop.signal }),
       revision: loaded,

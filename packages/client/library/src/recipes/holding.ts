@@ -1,6 +1,7 @@
 /** The handle of a lock, permit or leadership, and the lease handling that these recipes share. */
 
 import { checkOptions } from "@kvorum/base/options";
+import { joinSignals } from "@kvorum/base/system";
 import { clientClosed } from "../client-closed.ts";
 import { printableKey } from "../entry.ts";
 import type { Key } from "../keys.ts";
@@ -11,7 +12,6 @@ import { pollingAbortController } from "../polling-abort-controller.ts";
 import { CleanupRunner, didNotHappen } from "../retry-cleanup.ts";
 import { callSchema } from "../schemas.ts";
 import type { Store } from "../store.ts";
-import { joinSignals } from "./joined-signal.ts";
 import { keyDeletion } from "./key-deletion.ts";
 import { LeasedKey } from "./leased-key.ts";
 import { holdSchema } from "./schemas.ts";

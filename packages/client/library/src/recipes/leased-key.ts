@@ -9,13 +9,13 @@
  */
 
 import { backoff, bytesToLatin1 } from "@kvorum/base";
+import { joinSignals } from "@kvorum/base/system";
 import type { Key } from "../keys.ts";
 import type { Lease } from "../lease.ts";
 import { LATE_WRITE_CHECKS, RENEWAL_RETRY_MS } from "../limits.ts";
 import type { CallOptions } from "../options.ts";
 import { retryCleanup } from "../retry-cleanup.ts";
 import type { Store } from "../store.ts";
-import { joinSignals } from "./joined-signal.ts";
 
 const keysByLease = new WeakMap<Lease, Map<string, LeasedKey>>();
 

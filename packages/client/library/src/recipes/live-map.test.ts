@@ -102,3 +102,16 @@ test("readers of a LiveMap can share a signal without a warning", async () => {
   await reading;
   map.close();
 });
+
+test("the entries of a LiveMap do not retain the responses that carried them", async () => {
+  const { store } = new SmallEtcd().connect();
+  await store.put("f/listed", "1");
+  const map = await LiveMap.open(store, { prefix: "f/" });
+  await map.reaches((await store.put("f/watched", "22")).revision);
+  map.close();
+  const sizes = [...map].flatMap(({ keyBytes, valueBytes }) => [
+    keyBytes.buffer.byteLength,
+    valueBytes.buffer.byteLength,
+  ]);
+  assert.deepEqual(sizes, [8, 1, 9, 2]);
+});

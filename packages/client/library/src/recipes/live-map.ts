@@ -7,9 +7,10 @@ import {
   type Schema,
   warnOnce,
 } from "@kvorum/base/options";
+import { onAbortUntil } from "@kvorum/base/system";
 import { allowManyListeners, ClientError, pause } from "@kvorum/client";
 import type { ValueError } from "../codecs.ts";
-import { type Entry, unreadableValue } from "../entry.ts";
+import { type Entry, ownBytes, unreadableValue } from "../entry.ts";
 import { type KeyRange, keyText } from "../keys.ts";
 import { PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
 import { type CallOptions, callOptions } from "../options.ts";
@@ -97,9 +98,7 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
     this.#onUnreadable = options.onUnreadable ?? undefined;
     this.#replace(first.entries, first.revision);
     allowManyListeners(this.#stop.signal);
-    // Closing the map removes this listener.
-    options.signal?.addEventListener("abort", () => this.close(), { signal: this.#stop.signal });
-    if (options.signal?.aborted) this.close();
+    if (options.signal) onAbortUntil(options.signal, this.#stop.signal, () => this.close());
     this.#ended = this.#follow();
   }
 
@@ -311,7 +310,7 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
   #apply(updates: readonly Update<Value>[], revision: number): void {
     const errors: ValueError[] = [];
     for (const { key, entry } of updates) {
-      const error = entry === null ? null : decodingError(entry);
+      const error = entry === null ? null : decodingError(ownBytes(entry));
       if (error !== null) {
         this.#errors.set(key, error);
         this.#unreadable.set(key, entry!);

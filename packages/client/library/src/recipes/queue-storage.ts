@@ -16,7 +16,7 @@
 import { utf8ToBytes } from "@kvorum/base";
 import { ClientError } from "@kvorum/client";
 import { clientClosed } from "../client-closed.ts";
-import type { Entry } from "../entry.ts";
+import { type Entry, ownBytes } from "../entry.ts";
 import { keyText } from "../keys.ts";
 import type { Lease } from "../lease.ts";
 import { DEFAULT_CALL_TIMEOUT_MS } from "../limits.ts";
@@ -202,7 +202,7 @@ export class QueueStorage {
     return {
       id,
       record: nextAttempt(candidate),
-      entry: values.recode(found.item),
+      entry: ownBytes(values.recode(found.item)),
       token,
       mayBeAcked: false,
       settlement: new Settlement(lease, this.#keys.ports.timers, release),

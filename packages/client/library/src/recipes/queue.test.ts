@@ -1,9 +1,7 @@
 import assert from "node:assert/strict";
 import { getMaxListeners } from "node:events";
 import { test } from "node:test";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
-import { settled } from "@kvorum/base/testing";
+import { collectGarbage, settled } from "@kvorum/base/testing";
 import { CallFailure } from "@kvorum/client";
 import { LeaseLostError } from "../lease.ts";
 import type { Store } from "../store.ts";
@@ -279,8 +277,6 @@ test("Queue: an item's signal is aborted if abort() reads `aborted`, as on Deno"
 });
 
 test("Queue: the signal of a settled item does not keep the item in memory", async () => {
-  setFlagsFromString("--expose-gc");
-  const collectGarbage = runInNewContext("gc") as () => void;
   const queue = new Queue(new SmallEtcd().connect().store, "q");
   for (const value of ["a", "b"]) await queue.push(value);
   const items = queue.take();
@@ -292,9 +288,16 @@ test("Queue: the signal of a settled item does not keep the item in memory", asy
   };
   const first = await settleNext();
   await settleNext();
-  await settled();
-  collectGarbage();
+  await collectGarbage();
   assert.equal(first.value.deref(), undefined);
   await items.return();
   assert.ok(first.signal.aborted);
+});
+
+test("a claimed item does not retain the response that carried it", async () => {
+  const queue = new Queue(new SmallEtcd().connect().store, "q");
+  await queue.push("job");
+  const items = queue.take();
+  assert.equal((await items.next()).value?.valueBytes.buffer.byteLength, 3);
+  await items.return();
 });

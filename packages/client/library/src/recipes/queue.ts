@@ -4,6 +4,7 @@
  */
 
 import { aliased, checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
+import { joinSignals } from "@kvorum/base/system";
 import { ClientError, pause } from "@kvorum/client";
 import type { Entry } from "../entry.ts";
 import { type Key, keyText } from "../keys.ts";
@@ -20,7 +21,6 @@ import { type CallOptions, callOptions } from "../options.ts";
 import { callRules, callSchema, signalRule, ttlNames, ttlRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
 import { isTransient } from "../transient-errors.ts";
-import { joinSignals } from "./joined-signal.ts";
 import { nextChange } from "./next-change.ts";
 import { Contention } from "./queue-contention.ts";
 import { type QueueOptions, queueSchema, RetryPolicy } from "./queue-retries.ts";

@@ -1,4 +1,5 @@
 import { checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
+import { joinSignals } from "@kvorum/base/system";
 import { ClientError, pause } from "@kvorum/client";
 import { checkedJsonCodec } from "../codecs.ts";
 import type { Key } from "../keys.ts";
@@ -51,14 +52,15 @@ export class Schedule {
     checkOptions("Schedule.run()", options, runSchema);
     const { signal } = options;
     const { clock, timers } = this.#store.ports;
-    const ended = AbortSignal.any([signal, this.#store.closing]);
     while (!signal.aborted) {
       const nowMs = clock.wallMs();
       const due = Math.floor(nowMs / this.#everyMs) * this.#everyMs;
       const outcome = await this.#takeUntilAborted(due, signal);
       if (outcome === "taken") await work(new Date(due));
       const leftMs = Math.max(1, due + this.#everyMs - clock.wallMs());
-      await pause(outcome === "open" ? Math.min(RENEWAL_RETRY_MS, leftMs) : leftMs, ended, timers);
+      const delayMs = outcome === "open" ? Math.min(RENEWAL_RETRY_MS, leftMs) : leftMs;
+      const stopped = joinSignals(signal, this.#store.closing);
+      await pause(delayMs, stopped.signal, timers).finally(stopped.part);
     }
   }
 

@@ -1,9 +1,9 @@
 /** Applies `timeoutMs` to a wait that takes several calls. */
 
 import type { Timers } from "@kvorum/base";
+import { joinSignals } from "@kvorum/base/system";
 import { ClientError, deadlineError } from "@kvorum/client";
 import type { WaitOptions } from "../options.ts";
-import { joinSignals } from "./joined-signal.ts";
 
 /**
  * Runs `wait` with a signal that is also aborted after `timeoutMs`. On timeout, rejects with the

@@ -1,3 +1,4 @@
 /** Default system-backed implementations for callers to inject into pure code. */
 export { referencedTimers, systemClock, unreferencedTimers } from "./clock.ts";
 export { freePorts } from "./free-ports.ts";
+export { allowManyListeners, joinSignals, onAbortUntil } from "./signals.ts";

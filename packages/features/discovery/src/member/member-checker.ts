@@ -2,6 +2,7 @@
 
 import { randomInt } from "node:crypto";
 import { setMaxListeners } from "node:events";
+import { onAbortUntil } from "@kvorum/base/system";
 import {
   assignedChecker,
   type CatalogView,
@@ -106,8 +107,7 @@ export class MemberChecker {
     setMaxListeners(0, end.signal);
     const ended = new Promise((resolve) => end.signal.addEventListener("abort", resolve));
     for (const signal of [stopping, lease.signal]) {
-      signal.addEventListener("abort", () => end.abort(), { signal: end.signal });
-      if (signal.aborted) end.abort();
+      onAbortUntil(signal, end.signal, () => end.abort());
     }
     try {
       const canProbe = flags["health-check-allow"].length > 0;

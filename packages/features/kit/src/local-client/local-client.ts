@@ -1,5 +1,6 @@
 /** The public client library, connected to the local member without a socket. */
 
+import { onAbortUntil } from "@kvorum/base/system";
 import { Client, type Credentials } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import type { ExtensionHost, Identity, LocalCaller } from "@kvorum/server-core/extension";
@@ -53,6 +54,5 @@ function createClient(host: Host, caller: LocalCaller, credentials: Credentials 
 }
 
 function closeOnAbort(client: Pick<Client, "close" | "closing">, signal: AbortSignal): void {
-  if (signal.aborted) client.close();
-  else signal.addEventListener("abort", () => client.close(), { signal: client.closing });
+  onAbortUntil(signal, client.closing, () => client.close());
 }

@@ -7,7 +7,14 @@ import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
 
-const SCRIPTS = ["check-packages", "citations", "import-circles", "layers", "workspaces"];
+const SCRIPTS = [
+  "check-packages",
+  "citations",
+  "import-circles",
+  "layers",
+  "signal-leaks",
+  "workspaces",
+];
 const LIBRARY = "client/library";
 const AUDIT = "features/audit";
 
@@ -87,4 +94,16 @@ test("the table of layers cannot grant an exception to the order", async (t) => 
     "features/join is test-only, so it belongs in testing",
     "misc/bridge is in none of the groups: core, client, tooling, features, commands, compat, testing",
   ]);
+});
+
+test("uses of signals that leak on Node.js 20 are reported", async (t) => {
+  for (const [source, count] of [
+    ["AbortSignal.any([a, b]);", 1],
+    ['a.addEventListener("abort", stop, { signal });', 1],
+    ['a?.addEventListener(\n"abort",\n() => { stop(); },\n{ once: true, signal: of(b) },\n);', 1],
+    ['signal.addEventListener("abort", () => stop(a, { signal }), { once: true });', 0],
+    ['a.addEventListener("abort", () => { reason = signal.reason; });', 0],
+  ] as const) {
+    assert.equal((await check(t, { [`${LIBRARY}/src/a.ts`]: source })).length, count, source);
+  }
 });

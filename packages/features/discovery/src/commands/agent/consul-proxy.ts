@@ -12,6 +12,7 @@ import {
 } from "node:http";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
+import { joinSignals } from "@kvorum/base/system";
 import type { HostPort } from "@kvorum/catalog";
 import { referencedTimers } from "@kvorum/client";
 import { abortResponse, HttpClient, MemberMonitor } from "@kvorum/net";
@@ -203,7 +204,8 @@ class ConsulProxy {
         body,
         // A write gets a new connection, because a failure on a reused one leaves its outcome unknown.
         isIdempotent: method === "GET",
-        signal: AbortSignal.any([signal, abandoned.signal]),
+        // Both signals are collected with the request.
+        signal: joinSignals(signal, abandoned.signal).signal,
         connectTimeoutMs: CONNECT_TIMEOUT_MS,
         headersTimeoutMs: waitMs + RESPONSE_TIMEOUT_MS,
         onSending: () => {

@@ -1,6 +1,7 @@
 /** Keeps the agent's tasks running through outages of the cluster. */
 
 import { backoff } from "@kvorum/base";
+import { onAbortUntil } from "@kvorum/base/system";
 import { ClientError, pause, referencedTimers } from "@kvorum/client";
 import { LeaseLostError } from "@kvorum/library";
 
@@ -54,6 +55,5 @@ function isRetryable(error: unknown): boolean {
 }
 
 export function abortWith(controller: AbortController, signal: AbortSignal): void {
-  if (signal.aborted) controller.abort();
-  else signal.addEventListener("abort", () => controller.abort(), { signal: controller.signal });
+  onAbortUntil(signal, controller.signal, () => controller.abort());
 }
