@@ -109,3 +109,37 @@ test("a non-leader does not compact", () => {
     assert.deepEqual(simulate(policy, HOUR_MS, { leader }), []);
   }
 });
+
+test("in 60 days, the history and the samples stop growing on a leader and on a follower", () => {
+  for (const policy of [
+    { mode: "periodic", windowMs: 24 * HOUR_MS },
+    { mode: "revision", keepRevisions: 24 * 3600 },
+  ] as const) {
+    const time = new FakeTime();
+    const revision = () => time.monotonicMs() / 1000;
+    let compacted = 0;
+    const members = [true, false].map(
+      (isLeader) =>
+        new AutoCompaction({
+          policy,
+          clock: time,
+          timers: time,
+          isLeader: () => isLeader,
+          revision,
+          compactRevision: () => compacted,
+          compact: (at) => {
+            compacted = at;
+          },
+        }),
+    );
+    for (const member of members) member.start();
+    for (let day = 1; day <= 60; day++) {
+      time.advance(24 * HOUR_MS);
+      const keptHours = (revision() - compacted) / 3600;
+      assert.ok(keptHours >= 24 && keptHours <= 25, `day ${day}: ${keptHours} hours`);
+      for (const { samplesCount } of members)
+        assert.ok(samplesCount <= 241, `day ${day}: ${samplesCount} samples`);
+      assert.equal(time.waitingCount, members.length);
+    }
+  }
+});

@@ -48,6 +48,11 @@ export class AutoCompaction {
       clock.monotonicMs() + (policy.mode === "periodic" ? policy.windowMs : 0);
   }
 
+  /** The number of revision samples in memory. */
+  get samplesCount(): number {
+    return this.#samples.length;
+  }
+
   start(): void {
     const { policy, timers } = this.#options;
     const delayMs =

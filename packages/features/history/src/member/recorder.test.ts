@@ -19,6 +19,8 @@ class Fixture {
   commits = [0, 1].map(() => ({ wallMs: 0, monotonicMs: 0 }));
   isCutOff = false;
   memberId = 2n;
+  /** Stretches the sampling interval. */
+  minDelayMs = 0;
   logSynced = Promise.resolve(true);
   recorder!: Recorder;
   #applied = 1;
@@ -43,7 +45,8 @@ class Fixture {
       clock: time,
       timers: {
         soon: (callback) => time.soon(callback),
-        after: (delayMs, callback) => time.after(delayMs, () => run === this.#run && callback()),
+        after: (delayMs, callback) =>
+          time.after(Math.max(delayMs, this.minDelayMs), () => run === this.#run && callback()),
       },
       reportFailure: (_source, error) => assert.ifError(error),
       replica: {
@@ -277,4 +280,28 @@ test("the table is saved only after the WAL has synced its revisions", async () 
   finishSync(true);
   await stopped;
   assert.equal(files(), before + 1);
+});
+
+test("in 60 days with restarts, the files stop growing and still date the first writes", async () => {
+  const fixture = new Fixture();
+  fixture.minDelayMs = 2 * MINUTE;
+  const { fileSystem, time } = fixture;
+  for (let day = 1; day <= 60; day++) {
+    for (let ms = 0; ms < DAY; ms += fixture.minDelayMs) {
+      fixture.write();
+      time.advance(fixture.minDelayMs);
+    }
+    await (day % 7 === 0 ? fixture.restart() : settled());
+    if (day < 35) continue;
+    const sizes = fileSystem
+      .list("/member")
+      .map((name) => fileSystem.status(`/member/${name}`)!.sizeBytes);
+    assert.equal(sizes.length, 2);
+    assert.ok(
+      sizes.every((bytes) => bytes > 450_000 && bytes < 481_000),
+      `day ${day}: ${sizes}`,
+    );
+  }
+  assert.ok(fixture.widthOf(10) < HOUR);
+  assert.deepEqual(fixture.warnings, []);
 });

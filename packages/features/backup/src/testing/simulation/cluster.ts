@@ -29,6 +29,8 @@ export class ModelCluster {
   maxBacklogBytes = Number.POSITIVE_INFINITY;
   /** If true, the members never purge their logs. */
   keepsWholeLog = false;
+  /** Stretches the members' polling, so that a run of months stays short. */
+  minPollMs = 0;
   readonly store: FaultyObjectStore;
   readonly members: readonly ModelMember[];
   /** The committed log by index, with the resulting state and the true time of the commit. */
@@ -239,6 +241,11 @@ export class ModelMember {
     };
     return {
       replica,
+      timers: {
+        ...process.timers,
+        after: (delayMs: number, callback: () => void) =>
+          process.timers.after(Math.max(delayMs, cluster.minPollMs), callback),
+      },
       config: { heartbeatIntervalMs: 100 },
       flags: { "backup-max-backlog": "1GiB", "backup-work-dir": "" },
       retainLog: (retention: LogRetention) => this.#retentions.push(retention),
