@@ -13,6 +13,8 @@ export const MAX_RETRY_MS = 600_000;
 export const HEARTBEAT_INTERVALS = 6;
 /** A writer compares its chain with the archive's listing after this many segment intervals. */
 export const LISTING_CHECK_INTERVALS = 30;
+/** After its last writes are archived, a stopping member waits this long for a full listing to find holes. */
+export const SHUTDOWN_LISTING_MS = 5000;
 /** A writer abandons its chain after this many consecutive checks have found it damaged. */
 export const DAMAGE_CHECKS = 3;
 /**

@@ -54,7 +54,7 @@ test("a flush that the shutdown interrupts is not reported as a crash of the arc
   };
   const link = new ArchiverLink(host as never, {} as never, assert.fail as never, () => {});
   t.mock.method(link, "calls", async () => ({ flush: () => Promise.reject(new Error("SIGKILL")) }));
-  await assert.rejects(link.flush(), /SIGKILL/);
-  await Promise.all([link.flush(), link.stop()]);
+  await assert.rejects(link.flush(null), /SIGKILL/);
+  await Promise.all([link.flush(null), link.stop()]);
   assert.match(warn.mock.calls[0]!.arguments[0], /not archived before shutdown/);
 });

@@ -160,14 +160,16 @@ export class ArchiverLink {
   }
 
   /** Archives the remaining entries. If the shutdown stops waiting, it kills the archiver. */
-  async flush(): Promise<void> {
+  async flush(settledChain: string | null): Promise<void> {
+    let unfinished = "the last writes were not archived";
     try {
-      await (await this.calls()).flush();
+      const calls = await this.calls();
+      await calls.flush();
+      unfinished = "the last writes were archived, but the search for holes did not finish";
+      await calls.backfillAtShutdown(settledChain);
     } catch (error) {
       if (!this.#isStopped) throw error;
-      this.#host.log.warn(
-        "the last writes were not archived before shutdown; the disk or the destination is too slow",
-      );
+      this.#host.log.warn(`${unfinished} before shutdown; the disk or the destination is too slow`);
     }
   }
 

@@ -61,6 +61,8 @@ export class Backups {
   #progressMs = 0;
   #isBackingUp = false;
   #triedHoles = "";
+  /** The writer's chain, if its last status showed that this member has no hole to fill. */
+  #settledChain: string | null = null;
   #isBackfilling = false;
   #listing: Promise<ChainSummary[]> | null = null;
 
@@ -127,7 +129,7 @@ export class Backups {
   async flush(): Promise<void> {
     if (this.#startMs === null || this.#host.failure !== null) return;
     const { index } = this.link.mark();
-    if (index > this.link.marks.settledIndex) await this.link.flush();
+    if (index > this.link.marks.settledIndex) await this.link.flush(this.#settledChain);
   }
 
   /** Calls the archiver once per interval while this member is the writer. */
@@ -240,7 +242,8 @@ export class Backups {
     }
   }
 
-  #noteArchive({ archived, neededIndex, lastFull, lastVerified }: ArchiverStatus): void {
+  #noteArchive({ chain, archived, neededIndex, lastFull, lastVerified }: ArchiverStatus): void {
+    this.#settledChain = neededIndex === null ? null : chain;
     if (archived !== null) this.link.marks.archived(archived.index);
     if (archived !== null && neededIndex !== null) {
       this.link.marks.settle(archived.index);

@@ -37,6 +37,7 @@ export function openArchiver(
     sync: () => archiver.sync(),
     flush: () => archiver.flush(),
     backfill: () => archiver.backfill(),
+    backfillAtShutdown: (settledChain) => archiver.backfillAtShutdown(settledChain),
     release: () => archiver.release(),
     backUpNow: (isWriter) => archiver.backUpNow(isWriter),
     list: () => archiver.list(),
@@ -105,11 +106,18 @@ class Archiver {
       throw new BackupError(failure.message);
   }
 
-  async flush(): Promise<void> {
-    await this.#write(() => this.#chain.flush());
+  flush(): Promise<void> {
+    return this.#write(() => this.#chain.flush({ isStopping: true }));
+  }
+
+  async backfillAtShutdown(settledChain: string | null): Promise<void> {
+    if (this.#isBackfillDue && this.#chain.writer?.name !== settledChain)
+      await supervised(this.#context, this.#backfill.runAtShutdown());
+  }
+
+  get #isBackfillDue(): boolean {
     const { writer } = this.#chain;
-    if (writer !== null && !this.#backfill.hasRunFor(writer))
-      await supervised(this.#context, this.#backfill.run(null));
+    return writer !== null && !this.#backfill.hasRunFor(writer);
   }
 
   backfill(): Promise<void> {
@@ -128,7 +136,8 @@ class Archiver {
     await this.#context.calls.catchUp();
     await this.#write(() => this.#chain.sync());
     const full = await this.#background.run(() => this.#work.takeFull(isWriter));
-    await this.flush();
+    await this.#write(() => this.#chain.flush({ isStopping: false }));
+    if (this.#isBackfillDue) await supervised(this.#context, this.#backfill.run(null));
     return { ...summarizeFull(full), chain: full.chain };
   }
 

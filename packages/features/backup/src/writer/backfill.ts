@@ -3,9 +3,16 @@
  * current state, so the entries since the end of the previous chain must be archived afterwards.
  */
 
-import { describeHole, type Hole, holesOf, type Manifest, ObjectError } from "@kvorum/archive";
+import {
+  type Chain,
+  describeHole,
+  type Hole,
+  holesOf,
+  type Manifest,
+  ObjectError,
+} from "@kvorum/archive";
 import { MissingEntryError } from "@kvorum/storage";
-import { REPORTED_HOLES, SEGMENT_MARKS } from "../limits.ts";
+import { REPORTED_HOLES, SEGMENT_MARKS, SHUTDOWN_LISTING_MS } from "../limits.ts";
 import { ChainWriter } from "./chain-writer.ts";
 import { ownChains, type WriterContext } from "./context.ts";
 import type { Mark } from "./protocol.ts";
@@ -31,15 +38,23 @@ export class Backfill {
     return this.#last?.writer === writer && this.#last.isSettled;
   }
 
-  /** @param writer - null to fill the holes without reporting them, as a standby does. */
-  async run(writer: ChainWriter | null): Promise<void> {
-    const { calls, environment, settings } = this.#context;
+  /**
+   * @param writer - null to fill the holes without reporting them, as a standby does.
+   * @param list - returns a full listing, or null to cancel the run.
+   */
+  async run(
+    writer: ChainWriter | null,
+    list = (): Promise<Chain[] | null> => this.#context.archive.chains(),
+  ): Promise<void> {
+    const { archive, calls, environment, settings } = this.#context;
     const knownIndex = await calls.settledIndex();
-    let { chains, holes } = await this.#list();
+    const listing = await list();
+    if (listing === null) return;
+    let { chains, holes } = this.#findHoles(listing);
     let hasWritten = false;
     for (const hole of holes) hasWritten = (await this.#fill(hole)) || hasWritten;
     if (writer === null) return;
-    if (hasWritten) ({ chains, holes } = await this.#list());
+    if (hasWritten) ({ chains, holes } = this.#findHoles(await archive.chains()));
     // The listing may lag behind the writer.
     if (!chains.some(({ name }) => name === writer.name)) return;
 
@@ -58,9 +73,28 @@ export class Backfill {
     for (const hole of this.holes) if (!known.includes(hole)) await calls.countFailure("gap", hole);
   }
 
-  async #list() {
-    const { archive, archiveClock, settings } = this.#context;
-    const all = await archive.chains();
+  /** Like `run(null)`, but does not delay a shutdown for a slow listing. */
+  runAtShutdown(): Promise<void> {
+    const { archive, calls, environment } = this.#context;
+    return this.run(null, async () => {
+      const listing = await new Promise<Chain[] | null>((resolve, reject) => {
+        const timer = environment.timers.after(SHUTDOWN_LISTING_MS, () => resolve(null));
+        archive
+          .chains()
+          .finally(() => timer.cancel())
+          .then(resolve, reject);
+      });
+      if (listing === null)
+        await calls.logInfo(
+          "skipped the search for holes in the archive, because its listing is slow",
+          {},
+        );
+      return listing;
+    });
+  }
+
+  #findHoles(all: readonly Chain[]) {
+    const { archiveClock, settings } = this.#context;
     archiveClock.observe(all);
     const chains = ownChains(this.#context, all);
     const isExpired = ({ archiveClockMs = 0 }: Manifest) =>

@@ -53,9 +53,8 @@ export class BackgroundWork {
     const isListingDue = mayRun("listing");
     const { writer } = this.#chain;
     if (writer !== null && isIntact() && (isListingDue || !this.#backfill.hasRunFor(writer))) {
-      await this.#status.record("listing", async () => {
-        if (!isListingDue || (await this.#chain.checkListing())) await this.#backfill.run(writer);
-      });
+      const list = isListingDue ? () => this.#chain.checkedListing(writer) : undefined;
+      await this.#status.record("listing", () => this.#backfill.run(writer, list));
       this.#postpone("listing", LISTING_CHECK_INTERVALS * settings.segmentIntervalMs);
     }
     if (mayRun("retention") && isIntact())

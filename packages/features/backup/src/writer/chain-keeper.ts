@@ -2,6 +2,7 @@
 
 import {
   BackupError,
+  type Chain,
   chainName,
   compareAge,
   type Damage,
@@ -16,6 +17,7 @@ import {
   problemsOf,
   type UsableChain,
 } from "@kvorum/archive";
+import { messageOf } from "@kvorum/base";
 import { MissingEntryError } from "@kvorum/storage";
 import { DAMAGE_CHECKS, SEGMENT_MARKS } from "../limits.ts";
 import { ChainWriter } from "./chain-writer.ts";
@@ -54,16 +56,32 @@ export class ChainKeeper {
   }
 
   /** Like `sync`, but needs no quorum, also works on a standby, and never starts a chain. */
-  async flush(): Promise<void> {
-    const applied = await this.#context.calls.currentMark();
-    if (this.writer === null) {
-      const chain = await this.#newestChain();
+  async flush({ isStopping }: { readonly isStopping: boolean }): Promise<void> {
+    const { archive, calls } = this.#context;
+    const applied = await calls.currentMark();
+    // A full listing of an old archive can take longer than a shutdown may.
+    for (const isPartial of isStopping ? [true, false] : [false]) {
+      if (this.writer !== null) break;
+      const chain = this.#newestChain(await (isPartial ? this.#listTails() : archive.chains()));
       if (chain !== undefined && chain.end.index >= applied.index) return;
       if (chain !== undefined) this.#use(await ChainWriter.resume(this.#context, chain, applied));
     }
     if (await this.#isIntact()) await this.#writeSegments();
     if ((this.writer?.end.index ?? 0) >= applied.index) return;
     throw new BackupError(`no intact chain can take the entries up to index ${applied.index}`);
+  }
+
+  /** Returns no chains after an error. For example, a bucket policy may allow only one prefix to be listed. */
+  async #listTails(): Promise<Chain[]> {
+    const { archive, calls } = this.#context;
+    try {
+      return await archive.chainTails();
+    } catch (error) {
+      await calls.logInfo("listing the whole archive, because a partial listing failed", {
+        error: messageOf(error),
+      });
+      return [];
+    }
   }
 
   close(): void {
@@ -104,15 +122,13 @@ export class ChainKeeper {
     else if (this.newChain === full.chain) this.#use(ChainWriter.after(this.#context, full));
   }
 
-  /** Compares the archive's listing with what the writer has written. Returns false on a mismatch. */
-  async checkListing(): Promise<boolean> {
-    const writer = this.writer;
-    if (writer === null) return true;
+  /** Lists the archive. Returns null if the listing does not match what `writer` has written. */
+  async checkedListing(writer: ChainWriter): Promise<Chain[] | null> {
     const { end, lastFull, newestObject } = writer;
     const chains = await this.#context.archive.chains();
     this.#context.archiveClock.observe(chains);
     const chain = chains.filter(isUsable).find(({ name }) => name === writer.name);
-    if (this.writer !== writer) return true;
+    if (this.writer !== writer) return chains;
     let damage: string | undefined;
     if (!chain?.fulls.some(({ index }) => index >= lastFull.index)) {
       damage = `${manifestName(writer.name, lastFull.index)} is missing or corrupt`;
@@ -121,13 +137,13 @@ export class ChainKeeper {
     if (damage !== undefined) {
       this.#failedChecks++;
       await this.#status.fail("damage", damage);
-      return false;
+      return null;
     }
     // Another member may have added a snapshot.
     const newest = chain!.fulls.at(-1)!;
     if (newest.index > writer.lastFull.index) writer.lastFull = newest;
     this.#use(writer);
-    return true;
+    return chains;
   }
 
   /** Costs one small read, unless the newest object is missing or an earlier check has failed. */
@@ -137,7 +153,8 @@ export class ChainKeeper {
     if (this.#failedChecks === 0 && (await destination.read(this.writer.newestObject, 0, 1))) {
       return true;
     }
-    return this.checkListing();
+    // Background work may have closed the chain during the read.
+    return this.writer === null || (await this.checkedListing(this.writer)) !== null;
   }
 
   #use(writer: ChainWriter | null): void {
@@ -149,8 +166,8 @@ export class ChainKeeper {
   }
 
   async #open(): Promise<void> {
-    const { calls } = this.#context;
-    const chain = await this.#newestChain();
+    const { archive, calls } = this.#context;
+    const chain = this.#newestChain(await archive.chains());
     // Catch up after the listing, so that the member's log includes the end of the chain.
     const applied = await calls.catchUp();
     const writer =
@@ -176,10 +193,8 @@ export class ChainKeeper {
   }
 
   /** Only this chain may be resumed. Otherwise a restore could not identify the latest state. */
-  async #newestChain(): Promise<UsableChain | undefined> {
-    const { archive, archiveClock } = this.#context;
-    const chains = await archive.chains();
-    archiveClock.restart(chains);
+  #newestChain(chains: readonly Chain[]): UsableChain | undefined {
+    this.#context.archiveClock.restart(chains);
     const own = ownChains(this.#context, chains);
     return own
       .filter((chain) => !own.some((other) => isBehind(chain, other)))

@@ -138,8 +138,10 @@ export interface ArchiverCalls {
   attach(member: MemberFacts): Promise<void>;
   /** Archives the entries applied so far, and starts the background work that is due. */
   sync(): Promise<void>;
-  /** Archives the entries applied so far, even on a standby or without a quorum. */
+  /** At shutdown, archives the entries applied so far, even on a standby or without a quorum. */
   flush(): Promise<void>;
+  /** After `flush`, fills the holes before the current chain, unless that is `settledChain`. */
+  backfillAtShutdown(settledChain: string | null): Promise<void>;
   /** On a standby, fills the archive's holes from this member's log. */
   backfill(): Promise<void>;
   /** Closes the chain because another member has become the writer. */

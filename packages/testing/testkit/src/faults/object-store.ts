@@ -3,9 +3,16 @@
 import type { SimulatedProcess } from "./process.ts";
 import type { FaultWorld, Range } from "./world.ts";
 
+interface Listed {
+  readonly name: string;
+  readonly sizeBytes: number;
+}
+
 /** Methods reject during an outage. A write that rejects may still take effect. */
 export interface ObjectStoreClient {
-  list(): Promise<{ name: string; sizeBytes: number }[]>;
+  list(): Promise<Listed[]>;
+  /** Lists the direct children of a folder whose file names sort after `after`. */
+  listFolder(folder: string, after?: string): Promise<{ objects: Listed[]; folders: string[] }>;
   /** Returns null if the object does not exist. */
   read(name: string, offset: number, length: number): Promise<Buffer | null>;
   /** Returns false if the object exists. */
@@ -97,6 +104,7 @@ export class FaultyObjectStore {
       });
     return {
       list: () => send(() => this.#list()),
+      listFolder: (folder, after = "") => send(() => this.#listFolder(folder, after)),
       read: (name, offset, length) =>
         send(() => this.objects.get(name)?.subarray(offset, offset + length) ?? null),
       create: async (name, source) => {
@@ -117,7 +125,18 @@ export class FaultyObjectStore {
     };
   }
 
-  #list(): { name: string; sizeBytes: number }[] {
+  #listFolder(folder: string, after: string) {
+    const found = this.#list().filter(
+      ({ name }) => name.startsWith(folder) && name > folder + after,
+    );
+    const folderOf = ({ name }: Listed) => name.slice(0, name.indexOf("/", folder.length) + 1);
+    return {
+      objects: found.filter((object) => folderOf(object) === ""),
+      folders: [...new Set(found.map(folderOf))].filter((name) => name !== ""),
+    };
+  }
+
+  #list(): Listed[] {
     return [...this.objects]
       .filter(([name]) => (this.#unlistedUntilMs.get(name) ?? 0) <= this.#world.nowMs)
       .map(([name, bytes]) => ({ name, sizeBytes: bytes.length }));

@@ -1,7 +1,7 @@
 /** Reads the objects of an archive and verifies their checksums. */
 
 import { createHash } from "node:crypto";
-import { chunksOf, type Destination } from "../destination/destination.ts";
+import { chunksOf, type Destination, type ListedObject } from "../destination/destination.ts";
 import { ObjectError, orObjectError } from "../errors.ts";
 import {
   checkStored,
@@ -12,9 +12,16 @@ import {
   type SegmentHeader,
   type StoredFile,
 } from "../format/metadata.ts";
-import { fullDataName, manifestName, type ParsedName, parseName } from "../format/names.ts";
+import {
+  fullDataName,
+  isChainName,
+  manifestName,
+  type ParsedName,
+  parseName,
+} from "../format/names.ts";
 import { checkSegment, decodeSegmentHeader, type Segment } from "../format/segment.ts";
 import { CONCURRENT_READS, HEADER_BYTES } from "../limits.ts";
+import { listChainTail } from "./chain-tail.ts";
 import type { Chain, SegmentFile } from "./chains.ts";
 
 type Listed = ParsedName & { readonly name: string; readonly sizeBytes: number };
@@ -32,8 +39,29 @@ export class Archive {
 
   /** Returns the chains, sorted by start time. Ignores files that are not part of the archive. */
   async chains(): Promise<Chain[]> {
+    return this.#chainsOf(await this.destination.list());
+  }
+
+  /**
+   * Like `chains`, but may omit older segments and heartbeats, so it must not be used to find damage,
+   * holes or expired objects. Returns no chains if the destination cannot list a folder.
+   */
+  async chainTails(): Promise<Chain[]> {
+    const listFolder = this.destination.listFolder?.bind(this.destination);
+    if (listFolder === undefined) return [];
+    const names = (await listFolder("")).folders.map((folder) => folder.slice(0, -1));
+    const read = async (name: string) => this.#chainsOf(await listChainTail(listFolder, name));
+    const chains: Chain[] = [];
+    for await (const found of readAhead(names.filter(isChainName).sort(), read)) {
+      if (found instanceof ObjectError) throw found;
+      chains.push(...found);
+    }
+    return chains;
+  }
+
+  async #chainsOf(objects: readonly ListedObject[]): Promise<Chain[]> {
     const byChain = new Map<string, Listed[]>();
-    for (const { name, sizeBytes } of await this.destination.list()) {
+    for (const { name, sizeBytes } of objects) {
       const parsed = parseName(name);
       if (parsed === null) continue;
       if (!byChain.has(parsed.chain)) byChain.set(parsed.chain, []);

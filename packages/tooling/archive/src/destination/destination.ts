@@ -8,6 +8,12 @@ export interface ListedObject {
   readonly sizeBytes: number;
 }
 
+/** The direct children of a folder. All names are relative to the archive, and those of folders end with `/`. */
+export interface FolderListing {
+  readonly objects: ListedObject[];
+  readonly folders: string[];
+}
+
 /** The contents of an object. A function is called again if an upload must start over. */
 export type Source = readonly Uint8Array[] | (() => AsyncIterable<Uint8Array>);
 
@@ -18,6 +24,12 @@ export interface Destination {
   readonly url: string;
   /** Lists all objects, in any order. The listing may lag behind writes. */
   list(): Promise<ListedObject[]>;
+  /**
+   * Lists one folder. Only destinations whose full listing needs many requests have this method.
+   * @param folder - ends with `/`, or is empty for the root.
+   * @param after - omits the files of the folder up to this file name. Services differ in how they apply it.
+   */
+  listFolder?(folder: string, after?: string): Promise<FolderListing>;
   /**
    * Reads `length` bytes at `offset`, or fewer if the object ends first. Returns null if the object
    * does not exist.

@@ -3,7 +3,13 @@
 import { messageOf } from "@kvorum/base";
 import { BackupError } from "../errors.ts";
 import { CHUNK_BYTES, S3_CONCURRENT_PARTS, S3_PARTS, S3_UPLOAD_ATTEMPTS } from "../limits.ts";
-import { type Destination, type ListedObject, openSource, type Source } from "./destination.ts";
+import {
+  type Destination,
+  type FolderListing,
+  type ListedObject,
+  openSource,
+  type Source,
+} from "./destination.ts";
 import type { S3Settings } from "./location.ts";
 import { type S3Client, S3Error, type S3Request } from "./s3-client.ts";
 import { elementsOf, parseResponse, textOf } from "./xml.ts";
@@ -25,8 +31,18 @@ export class S3Destination implements Destination {
   }
 
   async list(): Promise<ListedObject[]> {
+    return (await this.#list({ prefix: this.#prefix })).objects;
+  }
+
+  listFolder(folder: string, after?: string): Promise<FolderListing> {
+    const prefix = this.#prefix + folder;
+    return this.#list({ prefix, delimiter: "/", ...(after && { "start-after": prefix + after }) });
+  }
+
+  async #list(selection: Readonly<Record<string, string>>): Promise<FolderListing> {
     const objects: ListedObject[] = [];
-    const query: Record<string, string> = { "list-type": "2", prefix: this.#prefix };
+    const folders: string[] = [];
+    const query: Record<string, string> = { "list-type": "2", ...selection };
     for (;;) {
       const xml = parseResponse((await this.#client.send({ method: "GET", key: "", query })).body);
       if (xml?.root?.name !== "ListBucketResult") {
@@ -36,7 +52,10 @@ export class S3Destination implements Destination {
         const name = (textOf(object, "Key") ?? "").slice(this.#prefix.length);
         objects.push({ name, sizeBytes: Number(textOf(object, "Size")) });
       }
-      if (textOf(xml, "IsTruncated") !== "true") return objects;
+      for (const folder of elementsOf(xml, "CommonPrefixes")) {
+        folders.push((textOf(folder, "Prefix") ?? "").slice(this.#prefix.length));
+      }
+      if (textOf(xml, "IsTruncated") !== "true") return { objects, folders };
       const token = textOf(xml, "NextContinuationToken");
       if (token === undefined || token === query["continuation-token"]) {
         throw new BackupError(`${this.url}: a truncated listing has no new continuation token`);

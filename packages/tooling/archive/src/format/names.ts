@@ -11,12 +11,15 @@ export type ParsedName = { readonly chain: string; readonly index: number } & (
 const NAME =
   /^(\d{8}T\d{6}Z-[0-9a-f]{8})\/(?:full\/([0-9a-f]{16})\.(json|(?:db|v2)\.gz(?:\.age)?)|log\/([0-9a-f]{16})-([0-9a-f]{16})\.(seg|idle))(\.damaged)?(\.[0-9a-f]{8}\.tmp)?$/;
 
-const hex = (index: number): string => index.toString(16).padStart(16, "0");
+/** Formats an index as it appears in names, which therefore sort by it. */
+export const hex = (index: number): string => index.toString(16).padStart(16, "0");
 
 /** @param suffix - eight random hexadecimal digits. */
 export function chainName(startMs: number, suffix: string): string {
   return `${new Date(startMs).toISOString().replace(/[-:]|\.\d+/g, "")}-${suffix}`;
 }
+
+export const isChainName = (name: string): boolean => parseName(manifestName(name, 0)) !== null;
 
 export function chainStartMs(chain: string): number {
   return Date.parse(chain.replace(/^(.{4})(..)(..)T(..)(..)(..)Z.*/, "$1-$2-$3T$4:$5:$6Z"));
