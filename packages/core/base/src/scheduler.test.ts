@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BUDGET_MS, type Priority, READ_BUDGET_MS, Scheduler, type Task } from "./scheduler.ts";
+import { READ_BUDGET_MS } from "./read-share.ts";
+import { BUDGET_MS, type Priority, Scheduler, type Task } from "./scheduler.ts";
 import { ManualLoop } from "./testing/manual-loop.ts";
 import { WorkQueue } from "./work-queue.ts";
 

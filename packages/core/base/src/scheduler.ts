@@ -6,6 +6,7 @@
  */
 
 import type { Clock, Timers } from "./ports.ts";
+import { ReadShare } from "./read-share.ts";
 
 /** Time that all tasks together may use in one event-loop iteration, in milliseconds. */
 export const BUDGET_MS = 4;
@@ -30,12 +31,6 @@ const MAX_SHARES = {
 } as const;
 
 export type Priority = keyof typeof MAX_SHARES;
-
-/**
- * Time for reading from clients in one iteration. It is also the longest slice that a priority gets
- * in return, so an iteration stays well below a heartbeat interval.
- */
-export const READ_BUDGET_MS = 8;
 
 /** The priorities that finish accepted requests. Their shares also apply to the reading time. */
 const KEEPS_UP: ReadonlySet<string> = new Set<Priority>(["apply", "events", "history"]);
@@ -90,14 +85,7 @@ export class Scheduler {
   #isCurrentCanceled = false;
   /** Estimated time that the running step has added with `charge`. */
   #chargedMs = 0;
-  /** Connections with buffered input, in round-robin order. */
-  readonly #readers = new Set<() => void>();
-  /** Time spent reading from clients since the end of the last pass. */
-  #readMs = 0;
-  /** The part of `#readMs` that was spent reading ahead. */
-  #readAheadMs = 0;
-  /** Reading time from earlier iterations that the runnable apply task has not received yet. */
-  #owedMs = 0;
+  readonly #reads = new ReadShare();
 
   /** Returns the scheduler shared by all components that use this clock and these timers. */
   static of({ clock, timers }: EventLoop): Scheduler {
@@ -157,46 +145,31 @@ export class Scheduler {
 
   /** If false, a connection should handle one small request at most, and then call `readLater`. */
   get hasReadBudget(): boolean {
-    return this.#owedMs + this.#readMs < READ_BUDGET_MS;
+    return this.#reads.hasBudget;
   }
 
   /** If false, a connection with a backlog should leave further input in its socket until its turn. */
   get mayReadAhead(): boolean {
-    return this.#readMs < 2 * READ_BUDGET_MS;
+    return this.#reads.mayReadAhead;
   }
 
   /** Records the time that one short step of reading from a client took. */
   chargeRead(durationMs: number): void {
     // A step that took longer than this included a pause of the process.
-    this.#readMs += Math.min(durationMs, BUDGET_MS);
-    if (this.#readMs > MIN_SHARE * BUDGET_MS) this.#arm();
+    this.#reads.charge(Math.min(durationMs, BUDGET_MS));
+    if (this.#reads.spentMs > MIN_SHARE * BUDGET_MS) this.#arm();
   }
 
   /** Like `chargeRead`, for input that a waiting connection has only added to its backlog. */
   chargeReadAhead(durationMs: number): void {
-    this.#readAheadMs += durationMs;
+    this.#reads.countAsReadAhead(durationMs);
     this.chargeRead(durationMs);
   }
 
   /** Calls `read` once in a later pass. It must report its time with `chargeRead`. */
   readLater(read: () => void): void {
-    this.#readers.add(read);
+    this.#reads.enqueue(read);
     this.#arm();
-  }
-
-  /** Runs each reader once at most, while the budget lasts. The first reader always runs. */
-  #runReaders(): void {
-    let count = this.#readers.size;
-    // The share grows with the iteration, or new input and TLS handshakes would starve the readers.
-    // While input piles up they get none, or they would serve calls whose resets are still unread.
-    const isPilingUp = this.#readAheadMs >= READ_BUDGET_MS / 2;
-    const shareMs = isPilingUp ? 0 : (this.#clock.monotonicMs() - this.#armedMs!) / 2;
-    const limitMs = Math.max(READ_BUDGET_MS, this.#readMs + shareMs) - this.#owedMs;
-    for (const read of this.#readers) {
-      this.#readers.delete(read);
-      read();
-      if (--count === 0 || this.#readMs >= limitMs) break;
-    }
   }
 
   /** Time that a priority may still use in this iteration; negative if it has used too much. */
@@ -253,8 +226,9 @@ export class Scheduler {
   /** Spends the rest of this iteration's budget on the pending tasks, then starts a new budget. */
   readonly #pass = (): void => {
     try {
-      if (this.#readers.size > 0) this.#runReaders();
-      const earnedMs = Math.min(this.#owedMs + this.#readMs, READ_BUDGET_MS);
+      if (this.#reads.hasReaders)
+        this.#reads.runReaders(this.#clock.monotonicMs() - this.#armedMs!);
+      const { earnedMs } = this.#reads;
       for (const lane of this.#lanes) {
         if (lane.tasks.size === 0) continue;
         let sliceMs = Math.max(this.#availableMs(lane), lane.readShare * earnedMs - lane.spentMs);
@@ -267,16 +241,13 @@ export class Scheduler {
         this.#runSlice(lane, sliceMs, null);
       }
     } finally {
-      // Nothing is owed to an apply task that has finished or is waiting for the disk.
       const { tasks, spentMs } = this.#laneOf.apply;
-      this.#owedMs = tasks.size > 0 ? Math.max(0, this.#owedMs + this.#readMs - spentMs) : 0;
-      this.#readMs = 0;
-      this.#readAheadMs = 0;
+      this.#reads.renew(spentMs, tasks.size > 0);
       this.passCount++;
       this.#armedMs = null;
       this.#spentMs = 0;
       for (const lane of this.#lanes) lane.spentMs = 0;
-      if (this.#readers.size > 0 || this.#lanes.some((lane) => lane.tasks.size > 0)) this.#arm();
+      if (this.#reads.hasReaders || this.#lanes.some((lane) => lane.tasks.size > 0)) this.#arm();
     }
   };
 }

@@ -16,7 +16,7 @@ export class PinnedRange extends RangeScan {
   /** Encoded `kvs` elements by row. */
   readonly #retained = new Map<number, Uint8Array>();
 
-  /** Whether the records can be fetched by `readBatch`, which needs no index. */
+  /** Whether the records can be fetched by `copyRecords`, which needs no index. */
   get canBatch(): boolean {
     return !this.plan.isKeysOnly && this.found.source === this.found.mvcc.backend;
   }

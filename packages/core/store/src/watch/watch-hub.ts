@@ -685,7 +685,7 @@ export class WatchHub implements RevisionSink {
   }
 
   /**
-   * Keeps a rejected batch for a retry. If keeping it would exceed REFUSED_BYTES, rewinds the
+   * Keeps a rejected batch for a retry. If keeping it would exceed REJECTED_BYTES, rewinds the
    * watcher instead, so that the events are read again from the history. Returns whether the batch
    * was kept.
    */
