@@ -2,7 +2,6 @@
 // Stryker has a separate lockfile in .stryker, so that no other command installs it.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { planMutation, USAGE } from "./mutation-plan.mjs";
 import { install, run, unsetExtraCaCertificates } from "./setup.mjs";
@@ -30,10 +29,13 @@ install();
 install(tool);
 unsetExtraCaCertificates();
 
-const scratch = mkdtempSync(join(tmpdir(), "kvorum-mutate-"));
+// The copy must be inside the repository to find node_modules.
+const scratch = mkdtempSync(join(folder, ".stryker-tmp-"));
+// Ctrl-C also stops Stryker. This process then exits normally, which removes the copy.
+process.on("SIGINT", () => {});
 process.on("exit", () => rmSync(scratch, { recursive: true }));
 const configFile = join(scratch, "stryker.json");
-writeFileSync(configFile, JSON.stringify(config));
+writeFileSync(configFile, JSON.stringify({ ...config, tempDirName: join(scratch, "copy") }));
 run(process.execPath, [join(tool, "node_modules", ".bin", "stryker"), "run", configFile], {
   cwd: folder,
   // Without the cache, every mutant's process would strip the types of the same modules again.

@@ -9,7 +9,7 @@ import { root, SOURCE_CONDITION, sourcesOf, workspaceOf } from "./workspaces.mjs
 export const USAGE = `usage: npm run mutate -- FILE[:LINES]... [--tests TARGET]...
 
 Makes small changes to a copy of the files, one at a time, and prints those that no test detects.
-Each mutant takes a second or two. The files and the tests must be in one package.
+Each mutant runs the test files that reach it. The files and the tests must be in one package.
 
   LINES           such as 54, 40-60 or 40-60,75. A mutant must be entirely within a range
   --tests TARGET  a test file or directory, as for npm test; may be repeated.
@@ -63,8 +63,7 @@ export function planMutation(args, cwd = root) {
     },
     tsconfigFile: "none",
     disableTypeChecks: false,
-    ignorePatterns: ["dist"],
-    cleanTempDir: "always",
+    ignorePatterns: ["dist", ".stryker-tmp*"],
     concurrency: 1,
     timeoutMS: 20_000,
     reporters: ["clear-text", "progress"],
