@@ -19,6 +19,7 @@ import {
   SimulatedDisk,
   type UnsyncedChange,
 } from "../testing/simulated-file-system.ts";
+import { asyncSync } from "../testing/wal-fixture.ts";
 import { readWalSnapshots } from "./locked-log.ts";
 import { purgeSegments } from "./purge-segments.ts";
 import { type OpenedWal, Wal } from "./wal.ts";
@@ -87,6 +88,13 @@ async function script(seed: number): Promise<Run> {
   const wal = Wal.create({ directory, fileSystem, metadata, segmentBytes, nowMs: () => 0 });
   const files = new SnapshotFiles({ fileSystem, directory: snapDirectory });
   note();
+  let cuts = 0;
+  // Cuts alternate between the two kinds of sync, so that every seed covers both.
+  const sync = async (prefersBlocking: boolean): Promise<void> => {
+    const blocks = wal.needsSync && wal.isCutDue ? cuts++ % 2 === 1 : prefersBlocking;
+    if (blocks) wal.sync();
+    else await asyncSync(wal);
+  };
   let [last, term, commit, snapshot] = [0, 1, 0, 0];
   for (let round = 0; round < 25; round++) {
     const isOverwrite = random.chance(1, 5) && last > commit;
@@ -109,12 +117,7 @@ async function script(seed: number): Promise<Run> {
     batches.push({ entries, hardState, replacedTo: 0 });
     note();
     wal.append({ entries, hardState });
-    if (random.chance(1, 2)) wal.sync();
-    else {
-      await new Promise<void>((resolve, reject) => {
-        wal.syncAsync((error) => (error === null ? resolve() : reject(error)));
-      });
-    }
+    await sync(random.chance(1, 2));
     acknowledged = batches.length;
     note();
     if (random.chance(1, 4) && commit > snapshot) {
@@ -122,7 +125,7 @@ async function script(seed: number): Promise<Run> {
       const at = { index: snapshot, term: termAt(batches, snapshot) };
       files.save({ data: random.bytes(600), metadata: { confState, ...at } });
       wal.saveSnapshot({ ...at, confState });
-      wal.sync();
+      await sync(true);
       note();
       wal.release(snapshot);
       purgeSegments({ fileSystem, directory, keep: 2 });
@@ -137,11 +140,12 @@ async function script(seed: number): Promise<Run> {
       note();
       files.save({ data: random.bytes(600), metadata: { confState, ...at } });
       wal.saveSnapshot({ ...at, confState }, state);
-      wal.sync();
+      await sync(true);
       acknowledged = batches.length;
       note();
     }
   }
+  assert.ok(cuts >= 3, `seed ${seed} has only ${cuts} cuts, but writes must follow both kinds`);
   return { changes, batches, promises };
 }
 

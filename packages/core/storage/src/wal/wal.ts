@@ -31,6 +31,7 @@ import { lockOrThrow } from "./segment-lock.ts";
 import { listSegments, type SegmentName, segmentName, segmentsFrom } from "./segment-name.ts";
 import { SegmentPreparer } from "./segment-preparer.ts";
 import { SyncProgress } from "./sync-progress.ts";
+import { runAsync, runBlocking, type SyncSteps, syncableDirectory } from "./sync-steps.ts";
 
 export interface WalOptions {
   readonly directory: string;
@@ -412,7 +413,7 @@ export class Wal {
       this.#tail.file.sync();
       this.#measured(startMs, writtenMs);
       this.#needsSync = false;
-      if (this.#nextName !== null) this.#cut(this.#nextName);
+      if (this.#nextName !== null) runBlocking(this.#cut(this.#nextName));
       else this.#prepareNext();
     } catch (error) {
       throw this.#fail(error);
@@ -568,7 +569,7 @@ export class Wal {
         this.#prepareNext();
         this.#finishSync(callbacks, null);
       } else {
-        this.#cutAsync(this.#nextName, (cutError) => {
+        runAsync(this.#cut(this.#nextName), (cutError) => {
           this.#finishSync(callbacks, cutError === null ? null : this.#fail(cutError));
         });
       }
@@ -612,58 +613,16 @@ export class Wal {
     this.#isStateHeldBack = false;
   }
 
-  #cut(name: SegmentName): void {
+  /** Seals the current segment and continues in the next, which is named only when it has a header. */
+  *#cut(name: SegmentName): SyncSteps {
     this.#tail.file.truncate(this.#offset);
-    this.#tail.file.sync();
-    const next = this.#takeNext();
+    yield this.#tail.file;
+    const next = this.#preparer.take() ?? this.#preparer.createNow();
     const length = this.#writeHead(next);
-    next.sync();
+    yield next;
     this.#fileSystem.rename({ from: next.path, to: join(this.#directory, name.name) });
-    this.#fileSystem.syncDirectory(this.#directory);
+    yield syncableDirectory(this.#fileSystem, this.#directory);
     this.#continueIn(name, next, length);
-  }
-
-  #cutAsync(name: SegmentName, callback: (error: Error | null) => void): void {
-    // Chains the steps. An error thrown by a step or passed to its callback stops the chain.
-    const then =
-      (step: () => void): ((error: Error | null) => void) =>
-      (error) => {
-        if (error !== null) {
-          callback(error);
-          return;
-        }
-        try {
-          step();
-        } catch (thrown) {
-          callback(this.#fail(thrown));
-        }
-      };
-    then(() => {
-      this.#tail.file.truncate(this.#offset);
-      this.#tail.file.syncAsync(
-        then(() => {
-          const next = this.#takeNext();
-          const length = this.#writeHead(next);
-          next.syncAsync(
-            then(() => {
-              const path = join(this.#directory, name.name);
-              this.#fileSystem.rename({ from: next.path, to: path });
-              this.#fileSystem.syncDirectoryAsync(
-                this.#directory,
-                then(() => {
-                  this.#continueIn(name, next, length);
-                  callback(null);
-                }),
-              );
-            }),
-          );
-        }),
-      );
-    })(null);
-  }
-
-  #takeNext(): OpenFile {
-    return this.#preparer.take() ?? this.#preparer.createNow();
   }
 
   /** Writes the header and any records appended after it to the start of the next segment. */
