@@ -17,6 +17,7 @@
 
 import { join } from "node:path";
 import { LMDB_FILE } from "./backend/lmdb-store-files.ts";
+import { makeWithDurableParents } from "./durable-parents.ts";
 import { StorageError } from "./errors.ts";
 import type { FileSystem, OpenFile } from "./file-system.ts";
 import { listSegments } from "./wal/segment-name.ts";
@@ -92,7 +93,7 @@ export function openDataDirectory(options: {
   for (const directory of [path, memberDirectory, snapDirectory]) {
     const status = fileSystem.status(directory);
     if (status === null) {
-      fileSystem.makeDirectory(directory);
+      makeWithDurableParents(fileSystem, directory);
       fileSystem.syncDirectory(join(directory, ".."));
     } else if (status.kind !== "directory") {
       throw new StorageError("unusable", {

@@ -4,6 +4,7 @@
  */
 
 import { dirname } from "node:path";
+import { makeWithDurableParents } from "../durable-parents.ts";
 import { StorageError } from "../errors.ts";
 import type { FileSystem } from "../file-system.ts";
 
@@ -29,7 +30,7 @@ export function isVacantLogDirectory(fileSystem: FileSystem, directory: string):
 export function prepareLogDirectory(fileSystem: FileSystem, directory: string): void {
   const status = fileSystem.status(directory);
   const existed = status !== null;
-  if (!existed) fileSystem.makeDirectory(directory);
+  if (!existed) makeWithDurableParents(fileSystem, directory);
   else if (!isVacantLogDirectory(fileSystem, directory)) {
     throw new StorageError("unusable", {
       action: "create a log in",
