@@ -23,6 +23,7 @@ import {
   Wal,
   writeIdentity,
 } from "@kvorum/storage";
+import { RecordingFileSystem } from "@kvorum/storage/testing";
 import {
   decodeConfState,
   encodeConfChangeContext,
@@ -555,7 +556,9 @@ async function startedByGo(records: readonly string[] = []) {
 
 test("prepareData() sets aside the empty database of an accidental start of Go etcd", async () => {
   const { places, database } = await startedByGo();
-  const prepared = await prepareData(settings, places, environment);
+  const recorder = new RecordingFileSystem(join(database, ".."));
+  const prepared = await prepareData(settings, places, { ...environment, fileSystem: recorder });
+  assert.deepEqual(recorder.operations, ["rename to db.empty", "sync ."]);
   assert.deepEqual(prepared, { takenOver: null, installed: null });
   assert.deepEqual([database, `${database}.empty`].map(fs.existsSync), [false, true]);
 });

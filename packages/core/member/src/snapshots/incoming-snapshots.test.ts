@@ -80,6 +80,23 @@ test("a snapshot that raft accepts replaces the store, and only its .snap file r
   ]);
 });
 
+test("a received database and its checksums are durable before the store is built", async () => {
+  const database = await leaderDatabase(5);
+  const fixture = snapshotFixture();
+  const { simulated, engine } = fixture;
+  simulated.powerLoss(() => true);
+  const build: typeof engine.build = (options) => {
+    assert.equal(fixture.fileSystem.list(SNAP_DIRECTORY).length, 2);
+    assert.deepEqual(simulated.unsyncedChanges(), []);
+    return engine.build(options);
+  };
+  const { incoming, log } = receiver({ ...fixture, engine: { ...engine, build } }, false);
+  const sink = incoming.open(snapshotMessage(5), null);
+  sink.write(database);
+  await sink.finish();
+  assert.deepEqual(log, ["offered"]);
+});
+
 test("a snapshot that raft ignores leaves no files, and another can be received", async () => {
   const database = await leaderDatabase(5);
   const site = snapshotFixture();

@@ -1,5 +1,7 @@
 /** Fake disks for tests and the simulator. Not for production use. */
 export { checkedContent, withChecksum } from "../backend/stored-value.ts";
+export { checkPowerLosses } from "./power-losses.ts";
+export { RecordingFileSystem } from "./recording-file-system.ts";
 export {
   type DiskOperation,
   type FaultHook,

@@ -35,6 +35,7 @@ export const silentLogger = Logger.create({
 
 export interface SnapshotFixture {
   readonly disk: Disk;
+  readonly simulated: SimulatedDisk;
   readonly fileSystem: FileSystem;
   readonly engine: BackendEngine;
   /** Applies a put as entry `index` of term 3. */
@@ -67,6 +68,7 @@ export function snapshotFixture({ fault }: { readonly fault?: FaultHook } = {}):
   } as unknown as Disk;
   return {
     disk,
+    simulated,
     fileSystem,
     engine: {
       open: () => backend,

@@ -1,0 +1,61 @@
+/** Tests how snapshot records affect the hard state, the end of the log and the segments' names. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { create, entries, freshDisk, open, save, state } from "../testing/wal-fixture.ts";
+import type { Wal } from "./wal.ts";
+
+const at = (index: number) => ({ index, term: 1, confState: null });
+
+/** Creates a log with five entries, whose commit index of 4 is deferred. */
+function shortLog() {
+  const disk = freshDisk();
+  const wal = create(disk);
+  save(wal, entries(1, 5), state(1));
+  save(wal, [], state(4));
+  return { disk, wal };
+}
+
+/** Cuts the log without appending an entry. */
+function fillWithVotes(wal: Wal, commit: number): void {
+  for (let term = 2; term < 200; term++) save(wal, [], state(commit, term));
+}
+
+test("a snapshot record is synced with a commit index that covers it", () => {
+  for (const [index, hardState, lastIndex] of [
+    [4, null, 5],
+    [100, state(100), 100],
+  ] as const) {
+    const { disk, wal } = shortLog();
+    wal.saveSnapshot(at(index), hardState);
+    wal.sync();
+    assert.deepEqual(wal.synced.lastEntry, { index: lastIndex, term: 1 });
+    disk.powerLoss(() => false);
+    assert.equal(open(disk, at(index)).hardState?.commit, index);
+  }
+});
+
+test("a leader's snapshot above the commit index is rejected, because startup would ignore it", () => {
+  assert.throws(() => shortLog().wal.saveSnapshot(at(100), state(99)), /above the commit index/);
+});
+
+test("a cut after a local snapshot does not hide the later entries of the old segment", () => {
+  const { disk, wal } = shortLog();
+  wal.saveSnapshot(at(2));
+  fillWithVotes(wal, 4);
+  wal.saveSnapshot(at(4));
+  wal.close();
+  assert.deepEqual(open(disk, at(4)).entries, entries(5, 5));
+});
+
+test("a cut after a leader's snapshot does not hide its record, also after a restart", () => {
+  for (const restarts of [false, true]) {
+    const { disk, wal: first } = shortLog();
+    first.saveSnapshot(at(100), state(100));
+    if (restarts) first.close();
+    const wal = restarts ? open(disk, at(100)).wal : first;
+    fillWithVotes(wal, 100);
+    wal.close();
+    assert.equal(open(disk, at(100)).hardState?.term, 199);
+  }
+});
