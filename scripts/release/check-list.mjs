@@ -1,7 +1,10 @@
 // The checks that precede a release. Each test file belongs to one of them, in its longest form.
 
 import { readFileSync } from "node:fs";
+import { relative } from "node:path";
 import { selectTests } from "../test-selection.mjs";
+import { packagesFolder } from "../workspaces.mjs";
+import { filesWithLongForm } from "./long-forms.mjs";
 import { seedOf } from "./tree-key.mjs";
 
 // These names have no suffix, so a file may change its tier.
@@ -23,37 +26,69 @@ const SHORT_FORMS = [
 const omitting = (names) => ["--skip-checks", ...names.map((name) => `--omit=${name}`)];
 const readsManual = (file) => /\.md["`]/.test(readFileSync(file, "utf8"));
 
+/** The directory of the results, logs and inputs of the checks. */
+export const RESULTS = ".release-checks";
+export const VM_RELEASE = `${RESULTS}/release`;
+
 /** Runs the long form of test files. With CI set, a skip is a failure. */
-const tests = (names, variables = {}) => ({
-  args: ["test", "--", "--all", ...names],
+const testFiles = (files, variables = {}) => ({
+  args: ["test", "--", "--all", ...files.map((file) => relative(packagesFolder, file))],
   variables: { CI: "true", ...variables },
+  tests: files,
 });
+const tests = (names, variables) => testFiles(selectTests(["--all", ...names]).files, variables);
 
 /**
  * Returns the checks of the tree with this key, by name.
  * - `args`, `variables`: the arguments of `npm run`, and additional environment variables.
  * - `always`: the check reads documentation, so an earlier result does not apply.
+ * - `tests`: the check runs these test files. A change to another test file does not repeat it.
  * - `pages`: the check runs the commands on these pages, and is repeated if one of those changes.
+ * - `lane`: see check-order.mjs. An `untimed` check asserts no duration.
+ * - `prepare`: the arguments of a build, which would rewrite dist while other checks read it.
  */
 export function releaseChecks(key) {
   const separate = [...SOAK, ...SPACE, ...INSTALL, ...SHORT_FORMS];
-  const manual = selectTests(["--all", ...omitting(separate)]).files.filter(readsManual);
+  const { files } = selectTests(["--all", ...omitting(separate)]);
+  const manual = files.filter(readsManual);
+  const others = files.filter((file) => !manual.includes(file));
+  const inCi = new Set(selectTests(["--integration"]).files);
+  const long = filesWithLongForm();
+  const isSameInCi = (file) => inCi.has(file) && !long.has(file);
+  const drills = others.filter((file) => !isSameInCi(file));
+  const ci = testFiles(others.filter(isSameInCi));
   return {
     lint: { args: ["check"], always: true },
-    manual: { ...tests(manual), always: true },
-    drills: tests(omitting([...separate, ...manual])),
-    soak: tests(SOAK, { KVORUM_SEEDS: "500", KVORUM_CRASH_CYCLES: "200" }),
+    manual: { ...testFiles(manual), always: true },
+    // A list of these files would approach the length limit of the command that npm runs.
+    ci: { ...ci, args: ["test", "--", "--all", ...omitting([...separate, ...manual, ...drills])] },
+    drills: testFiles(drills),
+    soak: { ...tests(SOAK, { KVORUM_SEEDS: "500", KVORUM_CRASH_CYCLES: "200" }), lane: "untimed" },
     overlap: { args: ["soak", "--", "--overlap-minutes=5", `--seed=${seedOf(key)}`] },
     space: tests(SPACE, { KVORUM_SPACE_SOAK: "1" }),
     install: {
       ...tests(INSTALL, { KVORUM_SLOW_PEERS: "1" }),
       pages: ["README.md", "docs/start/installation.md"],
+      lane: "untimed",
     },
     compat: { args: ["compat", "--", "--all"] },
     capacity: { args: ["compat", "--", "capacity"] },
     // A fixed baseline as well, so that small losses cannot add up over several releases.
     "capacity-0.4.0": { args: ["compat", "--", "capacity", "--baseline=0.4.0"] },
     faults: { args: ["faults"] },
-    vm: { args: ["test:vm"], pages: ["docs/start/installation.md", "docs/operate/backup.md"] },
+    vm: {
+      prepare: [
+        "release",
+        "--",
+        "archive",
+        "image",
+        "deployment",
+        "--arch=x64",
+        `--out=${VM_RELEASE}`,
+      ],
+      args: ["test:vm", "--", VM_RELEASE],
+      lane: "background",
+      pages: ["docs/start/installation.md", "docs/operate/backup.md"],
+    },
   };
 }

@@ -1,14 +1,25 @@
 // npm run release:check: runs the checks that precede a release, on the release's Node.js.
 // A check that has passed on the same code is not repeated, so an interrupted run can resume, and a
-// change to the manual repeats only the checks that read it.
+// change to the manual or to a test repeats only the checks that read it.
 
-import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { delimiter, join } from "node:path";
+import { parseArgs } from "node:util";
 import { nodeDirectory } from "../node-runtimes.mjs";
 import { install, output } from "../setup.mjs";
 import { root } from "../workspaces.mjs";
-import { releaseChecks } from "./check-list.mjs";
+import { RESULTS, releaseChecks, VM_RELEASE } from "./check-list.mjs";
+import { runInOrder } from "./check-order.mjs";
 import { treeKey } from "./tree-key.mjs";
 
 install();
@@ -16,40 +27,51 @@ const key = treeKey();
 const CHECKS = releaseChecks(key);
 const names = Object.keys(CHECKS);
 
-const USAGE = `Usage: npm run release:check -- [${names.join("|")}]...
+const USAGE = `Usage: npm run release:check -- [--ci-passed COMMIT] [${names.join("|")}]...
 
 Runs the named checks. By default, runs those that have not passed on this code, and those that read
 the manual. Needs root, QEMU, the programs that .ci/run installs, and an idle host. Exits with 0
-only if every check has passed.`;
+only if every check has passed.
+
+  --ci-passed COMMIT  states that every part of CI has passed on COMMIT. If its code and tests are the
+                      same, this replaces the check ci, whose files CI runs in the same form`;
 
 function fail(message) {
   console.error(`release:check: ${message}`);
   process.exit(2);
 }
 
-/** Returns the commit under test. Exits if the files differ from it. */
-function cleanCommit() {
-  const git = (...args) => output("git", args).trim();
-  const changes = git("status", "--short");
-  if (changes !== "") fail(`results apply to a commit, but these files have changed:\n${changes}`);
-  return git("rev-parse", "HEAD");
+const git = (...args) => output("git", args).trim();
+
+function readArguments() {
+  const options = { "ci-passed": { type: "string" }, help: { type: "boolean" } };
+  try {
+    const { values, positionals } = parseArgs({ options, allowPositionals: true });
+    const ciCommit = values["ci-passed"];
+    const ciKey = ciCommit === undefined ? null : treeKey(CHECKS.ci, { commit: ciCommit });
+    return { args: positionals, ciCommit, ciKey, wantsHelp: values.help };
+  } catch (error) {
+    return fail(`${error.message}\n\n${USAGE}`);
+  }
 }
 
-const args = process.argv.slice(2);
-if (args.includes("--help")) {
+const { args, ciCommit, ciKey, wantsHelp } = readArguments();
+if (wantsHelp) {
   console.log(USAGE);
   process.exit(0);
 }
 const unknown = args.find((name) => !names.includes(name));
 if (unknown !== undefined) fail(`unknown check ${unknown}\n\n${USAGE}`);
 
-const commit = cleanCommit();
-const results = join(root, ".release-checks");
+const commit = git("rev-parse", "HEAD");
+const changes = git("status", "--short");
+if (changes !== "") fail(`results apply to a commit, but these files have changed:\n${changes}`);
+const results = join(root, RESULTS);
 mkdirSync(results, { recursive: true });
 
 function pathOf(name) {
-  const { always, pages } = CHECKS[name];
-  return join(results, `${always ? commit : treeKey(pages)}-${name}.json`);
+  const check = CHECKS[name];
+  return join(results, `${check.always ? commit : treeKey(check, { commit })}-${name}.json`);
 }
 
 function resultOf(name) {
@@ -59,30 +81,69 @@ function resultOf(name) {
     : { state: "not run", seconds: 0 };
 }
 
-function print(name, { state, seconds }) {
-  console.log(
-    `  ${name.padEnd(15)} ${state.padEnd(7)} ${(seconds / 60).toFixed(1).padStart(6)} min`,
-  );
+function print(name, { state, seconds, ciCommit }) {
+  const detail =
+    ciCommit === undefined
+      ? `${(seconds / 60).toFixed(1).padStart(6)} min`
+      : `in CI, on ${ciCommit}`;
+  console.log(`  ${name.padEnd(15)} ${state.padEnd(7)} ${detail}`);
 }
 
 const isPending = (name) => resultOf(name).state !== "passed";
 const isDue = (name) => CHECKS[name].always || isPending(name);
 const env = { ...process.env, PATH: `${nodeDirectory("release")}${delimiter}${process.env.PATH}` };
 
-for (const name of args.length > 0 ? args : names.filter(isDue)) {
+/** Returns whether an npm script succeeded. */
+async function npmRun({ args, variables }, stdio = "inherit") {
+  const child = spawn("npm", ["run", ...args], { cwd: root, env: { ...env, ...variables }, stdio });
+  const [status] = await once(child, "exit");
+  return status === 0;
+}
+
+async function runWithLog(name) {
+  const path = join(results, `${name}.log`);
+  console.log(`  ${name} runs in the background, and writes to ${path}`);
+  const log = openSync(path, "w");
+  return npmRun(CHECKS[name], ["ignore", log, log]).finally(() => closeSync(log));
+}
+
+const prepared = new Set();
+/** Once set, no check is started or recorded. An immediate exit would orphan a running check. */
+let hasChanged = false;
+const removeVmRelease = () => rmSync(join(root, VM_RELEASE), { recursive: true, force: true });
+
+async function prepare(name) {
+  if (!hasChanged && (await npmRun({ args: CHECKS[name].prepare }))) prepared.add(name);
+}
+
+async function run(name) {
+  if (hasChanged) return;
+  const check = CHECKS[name];
   const startMs = performance.now();
-  const { status, error } = spawnSync("npm", ["run", ...CHECKS[name].args], {
-    cwd: root,
-    env: { ...env, ...CHECKS[name].variables },
-    stdio: "inherit",
-  });
-  if (error !== undefined) fail(error.message);
-  if (cleanCommit() !== commit) fail(`the commit changed during the check ${name}`);
+  const hasPassed =
+    check.lane === "background"
+      ? prepared.has(name) && (await runWithLog(name))
+      : await npmRun(check);
+  hasChanged ||= git("status", "--short") !== "" || git("rev-parse", "HEAD") !== commit;
+  if (hasChanged) return;
   const seconds = Math.round((performance.now() - startMs) / 1000);
-  const result = { state: status === 0 ? "passed" : "failed", seconds };
+  const result = { state: hasPassed ? "passed" : "failed", seconds };
   writeFileSync(pathOf(name), JSON.stringify(result));
   print(name, result);
 }
+
+if (ciKey !== null) {
+  if (ciKey !== treeKey(CHECKS.ci)) fail(`the code or CI's tests have changed since ${ciCommit}`);
+  // A failure on this host is not overruled.
+  if (!existsSync(pathOf("ci"))) {
+    const result = { state: "passed", seconds: 0, ciCommit: git("rev-parse", "--short", ciCommit) };
+    writeFileSync(pathOf("ci"), JSON.stringify(result));
+  }
+}
+removeVmRelease();
+await runInOrder(CHECKS, args.length > 0 ? args : names.filter(isDue), { prepare, run });
+removeVmRelease();
+if (hasChanged) fail(`the commit or its files changed during a check\n${git("status", "--short")}`);
 
 console.log(`\nRelease checks of ${commit}, with the key ${key}`);
 for (const name of names) print(name, resultOf(name));

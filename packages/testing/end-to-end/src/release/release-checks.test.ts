@@ -9,9 +9,13 @@ import { repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit
 const load = (name: string) => import(pathToFileURL(join(repositoryRoot, "scripts", name)).href);
 const { treeKey } = await load("release/tree-key.mjs");
 const { releaseChecks } = await load("release/check-list.mjs");
+const { runInOrder } = await load("release/check-order.mjs");
 const { selectTests } = await load("test-selection.mjs");
 
-test("a release check's key ignores documentation, except the commands that it runs", {
+const CHECKS = releaseChecks("0");
+const stemOf = (file: string) => basename(file).split(".")[0];
+
+test("a release check's key ignores documentation and tests, except those that it runs", {
   skip: skipWithout("git"),
 }, () => {
   using directory = TemporaryDirectory.create({ name: "tree-key" });
@@ -20,12 +24,13 @@ test("a release check's key ignores documentation, except the commands that it r
     execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test@example.com", ...args], {
       cwd,
     });
+  const check = { pages: ["README.md"], tests: [join(cwd, "packages/a/b/src/own.test.ts")] };
   const commit = (path: string, text: string): string[] => {
     mkdirSync(dirname(join(cwd, path)), { recursive: true });
     writeFileSync(join(cwd, path), text);
     git("add", ".");
     git("commit", "--no-gpg-sign", "--no-verify", "--message=change");
-    return [treeKey([], cwd), treeKey(["README.md"], cwd)];
+    return [treeKey({}, { cwd }), treeKey(check, { cwd })];
   };
   git("init", "--quiet");
   let keys = commit("README.md", "Run `npm ci` on `abc`.");
@@ -35,6 +40,12 @@ test("a release check's key ignores documentation, except the commands that it r
     ["README.md", "Run `npm install`.\n```sh\nls\n```", [false, true]],
     ["docs/images/chart.svg", "", [false, false]],
     ["packages/testing/bench/results.json", "", [false, false]],
+    ["packages/a/b/src/own.test.ts", "", [false, true]],
+    ["packages/a/b/src/own.test.ts", "edited", [false, true]],
+    ["packages/a/b/src/other.drill.test.ts", "", [false, false]],
+    ["packages/a/b/src/testing/fixture.ts", "", [true, true]],
+    ["packages/a/b/testdata/src/input.test.ts", "", [true, true]],
+    ["examples/src/lock.test.ts", "", [true, true]],
     ["package-lock.json", "", [true, true]],
     ["packages/features/console/src/shell/logo.svg", "", [true, true]],
     ["docs/examples/lock.sh", "", [true, true]],
@@ -42,6 +53,7 @@ test("a release check's key ignores documentation, except the commands that it r
   ] as const) {
     const previous = keys;
     keys = commit(path, text);
+    assert.equal(treeKey(check, { cwd, commit: "HEAD~" }), previous[1]);
     assert.deepEqual(
       keys.map((key, index) => key !== previous[index]),
       changes,
@@ -51,13 +63,13 @@ test("a release check's key ignores documentation, except the commands that it r
 });
 
 test("the release checks run each test file once, and always those that read the manual", () => {
-  const checks = Object.values<{ args: string[]; always?: boolean }>(releaseChecks("0"));
+  const checks = Object.values<{ args: string[]; always?: boolean; tests?: string[] }>(CHECKS);
   const filesOf = ({ args }: { args: string[] }): string[] =>
     args[0] === "test" ? selectTests(args.slice(2)).files : [];
-  const files = checks.flatMap(filesOf);
+  for (const check of checks) assert.deepEqual(check.tests ?? [], filesOf(check));
+  const files = checks.flatMap(({ tests }) => tests ?? []);
   assert.equal(new Set(files).size, files.length);
   const all: string[] = selectTests(["--all"]).files;
-  const stemOf = (file: string) => basename(file).split(".")[0];
   assert.deepEqual(all.filter((file) => !files.includes(file)).map(stemOf), [
     "overlapping-faults",
     "gate",
@@ -72,5 +84,34 @@ test("the release checks run each test file once, and always those that read the
 });
 
 test("the seeds of the overlapping faults depend on the key", () => {
-  assert.notDeepEqual(releaseChecks("a1").overlap.args, releaseChecks("b2").overlap.args);
+  assert.notDeepEqual(CHECKS.overlap.args, releaseChecks("b2").overlap.args);
+});
+
+test("CI replaces only the files that it runs in the same form", () => {
+  const checkOf = (name: string) =>
+    ["ci", "drills"].find((check) =>
+      CHECKS[check].tests.some((file: string) => file.includes(name)),
+    );
+  assert.equal(checkOf("/wal/wal.test"), "ci");
+  assert.equal(checkOf("/stored-releases.integration"), "ci");
+  assert.equal(checkOf(".drill.test"), "drills");
+  assert.equal(checkOf("/crash-states."), "drills");
+  assert.equal(checkOf("/malformed-grpc."), "drills", "a module that it imports has a time limit");
+});
+
+test("the virtual machine runs alongside the untimed checks, and everything else runs alone", async () => {
+  const running = new Set<string>();
+  const overlaps: string[] = [];
+  const finished: string[] = [];
+  const run = async (name: string) => {
+    running.add(name);
+    if (running.size > 1) overlaps.push([...running].join(" "));
+    for (let i = 0; i < (name === "vm" ? 100 : 1); i++) await new Promise(setImmediate);
+    running.delete(name);
+    finished.push(name);
+  };
+  const names = Object.keys(CHECKS);
+  await runInOrder(CHECKS, names, { prepare: () => run("build"), run });
+  assert.deepEqual(overlaps, ["vm soak", "vm install"]);
+  assert.deepEqual(finished.sort(), [...names, "build"].sort());
 });
