@@ -101,6 +101,11 @@ export class CallerQueue<Item extends QueuedWork> implements QueueStatus {
     return this.#clock.monotonicMs() - this.#droppedAtMs < OVERLOAD_MS;
   }
 
+  /** Whether an item waits whose caller may have left. */
+  get hasDemoted(): boolean {
+    return this.#demotedCount > 0;
+  }
+
   push(item: Item): void {
     const nowMs = this.#clock.monotonicMs();
     const entry: Entry<Item> = {
@@ -147,7 +152,7 @@ export class CallerQueue<Item extends QueuedWork> implements QueueStatus {
   start(item: Item): void {
     const nowMs = this.#clock.monotonicMs();
     const isOverloaded = this.#isOverloaded(nowMs);
-    if (isOverloaded || this.#demotedCount > 0) this.#startsUnderOverload++;
+    if (isOverloaded || this.hasDemoted) this.#startsUnderOverload++;
     if (isOverloaded) this.onOverload?.(nowMs - this.#emptyAtMs);
     this.startedTotal++;
     this.waitedMsTotal += nowMs - this.#entries.get(item)!.sinceMs;

@@ -33,8 +33,9 @@ export const CONCURRENT_READS = 8;
 
 /**
  * Replaces CONCURRENT_READS while callers are leaving, because reads that share an overloaded CPU
- * would all finish too late. A read counts until its first byte is sent and for at most
- * OVERLOAD_READ_MS, so that slow links and very large reads cannot block the queue.
+ * would all finish too late. A read counts until its first byte is sent, or its last if the client
+ * has half-closed. It counts for at most OVERLOAD_READ_MS, so that slow links and very large reads
+ * cannot block the queue.
  */
 export const OVERLOAD_READS = 2;
 export const OVERLOAD_READ_MS = 1000;

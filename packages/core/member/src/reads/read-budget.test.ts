@@ -198,3 +198,19 @@ test("a full queue rejects a half-closed caller instead of a new one", () => {
   running.leave();
   assert.deepEqual([events, budget.usedBytes], [["rejected", "started"], 7]);
 });
+
+test("a backlog of half-closed callers runs two reads at a time, even while they send", () => {
+  const time = new FakeTime();
+  const budget = new ReadBudget({ clock: time, limitBytes: 10, maxWaiting: 10 });
+  const blocker = budget.enter({}, 10, () => {})!;
+  const started: number[] = [];
+  const tickets = [0, 1, 2, 3].map(
+    (id) => budget.enter({}, 1, () => started.push(id), { mayHaveLeft: () => true })!,
+  );
+  time.advance(500);
+  blocker.leave();
+  tickets[0]!.hasRead();
+  assert.deepEqual(started, [0, 1]);
+  tickets[0]!.leave();
+  assert.deepEqual(started, [0, 1, 2]);
+});

@@ -99,7 +99,8 @@ export class ReadBudget {
     const stopReading = (): void => {
       if (isReading) this.#readingCount--;
       isReading = false;
-      this.#recent.delete(waiter);
+      // The gateway may convert a whole response before a write reveals that its client has left.
+      if (hasLeft || waiter.mayHaveLeft?.() !== true) this.#recent.delete(waiter);
     };
     const take = (more: number): void => {
       assert(!this.#waiting.has(waiter), "a read took memory before it was admitted");
@@ -146,7 +147,8 @@ export class ReadBudget {
   readonly #runningCount = ({ client }: Waiter): number => this.#running.get(client) ?? 0;
 
   #isThrottled(): boolean {
-    if (!this.#waiting.areCallersLeaving) return false;
+    // A backlog of demoted reads would otherwise fill all slots, and slow down every other read.
+    if (!this.#waiting.areCallersLeaving && !this.#waiting.hasDemoted) return false;
     const nowMs = this.#clock.monotonicMs();
     for (const [waiter, startMs] of this.#recent) {
       if (nowMs - startMs < OVERLOAD_READ_MS) break;
