@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { FakeTime } from "@kvorum/base/testing";
 import type { ApiRequest } from "@kvorum/feature-kit";
 import { auditFeature } from "./routes.ts";
 
@@ -15,9 +16,14 @@ test("two searches run at a time, and a search that was canceled while waiting n
     return backups;
   };
   const file = { rotatedPaths: list };
-  const [route] = auditFeature({ path: "/missing/audit.log", file, member: "m" }).routes;
+  const [route] = auditFeature({
+    path: "/missing/audit.log",
+    file,
+    member: "m",
+    clock: new FakeTime(),
+  }).routes;
   const send = (throwIfCanceled = () => {}) =>
-    route!.handle({ query: {}, calls: { throwIfCanceled } } as unknown as ApiRequest);
+    route!.handle({ query: {}, output: {}, calls: { throwIfCanceled } } as unknown as ApiRequest);
   const results = Promise.allSettled([send(), send(), send(), send(() => assert.fail("canceled"))]);
   await setImmediate();
   assert.equal(started, 2);

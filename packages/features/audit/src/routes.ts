@@ -1,6 +1,6 @@
 /** `GET /api/v1/audit`: searches this member's log, for the console. */
 
-import { bytesToLatin1, bytesToUtf8 } from "@kvorum/base";
+import { bytesToLatin1, bytesToUtf8, type Clock } from "@kvorum/base";
 import {
   type ApiFeature,
   badRequest,
@@ -45,8 +45,9 @@ export function auditFeature(log: {
   path: string;
   file: Pick<LogFile, "rotatedPaths">;
   member: string;
+  clock: Clock;
 }): ApiFeature {
-  const searches = new Slots(MAX_CONCURRENT_SEARCHES);
+  const searches = new Slots(MAX_CONCURRENT_SEARCHES, log.clock);
   const searchRoute = route({
     id: "searchAuditLog",
     method: "GET",
@@ -77,7 +78,7 @@ export function auditFeature(log: {
       }),
     },
     audit: () => ({ verb: "admin" }),
-    async handle({ calls, query }) {
+    async handle({ calls, output, query }) {
       const filter = {
         user: query.user && bytesToUtf8(query.user),
         verb: query.verb,
@@ -86,7 +87,7 @@ export function auditFeature(log: {
         change: changeOf(calls, query),
       };
       const limit = query.limit ?? DEFAULT_LIMIT;
-      const { records, next } = await searches.run(async () => {
+      const { records, next } = await searches.run(output, async () => {
         calls.throwIfCanceled();
         const backups = await log.file.rotatedPaths();
         const paths = [log.path, ...backups.filter((path) => !path.endsWith(".gz"))];

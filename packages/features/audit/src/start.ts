@@ -122,6 +122,6 @@ function openDestination(host: ExtensionHost<Flags>): Destination {
   } catch (error) {
     throw new Error(`--audit-log-path: ${goErrorText(error)}`, { cause: error });
   }
-  addApiFeature(host, auditFeature({ path, file, member: config.name }));
+  addApiFeature(host, auditFeature({ clock: host.clock, path, file, member: config.name }));
   return file;
 }

@@ -11,7 +11,7 @@ import { Problem } from "../problems.ts";
 import { auditProblem, auditRequest, principalOf } from "./auditing.ts";
 import { BrowserGuard, type CorsHeaders, setSafetyHeaders } from "./browser-guard.ts";
 import type { AuditedAction } from "./http-auditor.ts";
-import { OutputBudget, ResponseOutput } from "./output.ts";
+import { ResponseOutput, SharedOutputBudget } from "./output.ts";
 import { ESSENTIAL_METADATA, READ_ADMISSION } from "./read-admission.ts";
 
 const NO_BODY = Buffer.alloc(0);
@@ -82,7 +82,7 @@ export class Dispatcher<Reply extends AnyReply> {
   readonly #protocol: HttpProtocol<Reply>;
   readonly #guard: BrowserGuard;
   readonly #bodies: BodyReading;
-  readonly #budget: OutputBudget;
+  readonly #budget: SharedOutputBudget;
   readonly #longLived = new Set<Calls>();
 
   constructor(host: ExtensionHost, protocol: HttpProtocol<Reply>) {
@@ -90,7 +90,7 @@ export class Dispatcher<Reply extends AnyReply> {
     this.#protocol = protocol;
     this.#guard = new BrowserGuard(host, protocol.corsHeaders);
     this.#bodies = new BodyReading(host.timers);
-    this.#budget = new OutputBudget(host.timers, protocol.maxUnsentBytes);
+    this.#budget = new SharedOutputBudget(host, protocol.maxUnsentBytes);
     host.stopping.addEventListener("abort", () => {
       for (const calls of this.#longLived)
         calls.cancel(new Problem("Stopped", host.failure ?? undefined));

@@ -1,6 +1,6 @@
 /** Writes responses so that clients that read slowly, or not at all, cannot exhaust memory. */
 
-import type { Timers } from "@kvorum/base";
+import type { EventLoop, Timers } from "@kvorum/base";
 import { type HttpExchange, IncompleteRequests, OutputStall } from "@kvorum/server-core/extension";
 import {
   MAX_CONCURRENT_FORWARDED_CALLS,
@@ -15,25 +15,23 @@ import { Slots } from "./slots.ts";
 const SWEEP_INTERVAL_MS = 1000;
 
 /** The memory and the connections that all requests share. */
-export class OutputBudget {
+export class SharedOutputBudget {
   readonly timers: Timers;
-  readonly remoteRequests = new Slots(MAX_CONCURRENT_REMOTE_REQUESTS);
-  readonly forwardedCalls = new Slots(MAX_CONCURRENT_FORWARDED_CALLS);
+  readonly remoteRequests: Slots;
+  readonly forwardedCalls: Slots;
+  readonly pages: Slots;
   readonly #maxUnsentBytes: number;
   readonly #unsent: IncompleteRequests;
   readonly #holders = new Set<ResponseOutput>();
-  readonly #pages = new Slots(MAX_CONCURRENT_PAGES);
   #isSweepArmed = false;
 
-  constructor(timers: Timers, maxUnsentBytes: number) {
+  constructor({ clock, timers }: EventLoop, maxUnsentBytes: number) {
     this.timers = timers;
+    this.remoteRequests = new Slots(MAX_CONCURRENT_REMOTE_REQUESTS, clock);
+    this.forwardedCalls = new Slots(MAX_CONCURRENT_FORWARDED_CALLS, clock);
+    this.pages = new Slots(MAX_CONCURRENT_PAGES, clock);
     this.#maxUnsentBytes = maxUnsentBytes;
     this.#unsent = new IncompleteRequests(maxUnsentBytes);
-  }
-
-  /** Runs `build` when fewer than MAX_CONCURRENT_PAGES other pages are being built. */
-  withPageSlot<Result>(build: () => Promise<Result>): Promise<Result> {
-    return this.#pages.run(build);
   }
 
   /**
@@ -69,21 +67,47 @@ export class OutputBudget {
   }
 }
 
+/** Queues the work of one request for the shared slots. */
+export class OutputBudget {
+  readonly #shared: SharedOutputBudget;
+  readonly #output: ResponseOutput;
+
+  constructor(shared: SharedOutputBudget, output: ResponseOutput) {
+    this.#shared = shared;
+    this.#output = output;
+  }
+
+  /** Runs `build` when fewer than MAX_CONCURRENT_PAGES other pages are being built. */
+  withPageSlot<Result>(build: () => Promise<Result>): Promise<Result> {
+    return this.#shared.pages.run(this.#output, build);
+  }
+
+  withRemoteSlot<Result>(request: () => Promise<Result>): Promise<Result> {
+    return this.#shared.remoteRequests.run(this.#output, request);
+  }
+
+  withForwardingSlot<Result>(forward: () => Promise<Result>): Promise<Result> {
+    return this.#shared.forwardedCalls.run(this.#output, forward);
+  }
+}
+
 /** The response to one request. */
 export class ResponseOutput {
   readonly budget: OutputBudget;
   /** The length of the body so far. */
   sentBytes = 0;
   readonly #exchange: HttpExchange;
+  readonly #shared: SharedOutputBudget;
   #stall: OutputStall | null = null;
   #isGone = false;
   #isEvicted = false;
   #heldBytes = 0;
   #wake = (): void => {};
 
-  constructor(exchange: HttpExchange, budget: OutputBudget) {
+  constructor(exchange: HttpExchange, shared: SharedOutputBudget) {
     this.#exchange = exchange;
-    this.budget = budget;
+    this.#shared = shared;
+    this.budget = new OutputBudget(shared, this);
     exchange.onGone(() => {
       this.#isGone = true;
       this.#stall?.stop();
@@ -93,6 +117,10 @@ export class ResponseOutput {
 
   get remoteAddress(): string {
     return this.#exchange.remoteAddress;
+  }
+
+  get mayHaveLeft(): boolean {
+    return this.#isGone || this.#exchange.mayHaveLeft === true;
   }
 
   /** Whether output is still waiting for the client. */
@@ -115,7 +143,7 @@ export class ResponseOutput {
     const isTracked = Math.max(this.#heldBytes, this.#heldBytes + bytes) >= TRACKED_RESPONSE_BYTES;
     this.#heldBytes += bytes;
     if (isTracked && !this.#isEvicted)
-      this.budget.reserve(this, this.#heldBytes + this.#exchange.bufferedBytes);
+      this.#shared.reserve(this, this.#heldBytes + this.#exchange.bufferedBytes);
     return !this.#isEvicted;
   }
 
@@ -157,9 +185,9 @@ export class ResponseOutput {
   }
 
   #track(bytes: number): void {
-    const { timers } = this.budget;
+    const { timers } = this.#shared;
     this.#stall ??= new OutputStall({ exchange: this.#exchange, timers, limitMs: OUTPUT_STALL_MS });
     this.#stall.watch();
-    this.budget.reserve(this, this.#heldBytes + bytes);
+    this.#shared.reserve(this, this.#heldBytes + bytes);
   }
 }

@@ -1,21 +1,32 @@
-/** Limits how many jobs run concurrently. Further jobs wait in order. */
+import { CallerQueue, type Clock, type QueuedWork } from "@kvorum/base";
+import type { HttpExchange } from "@kvorum/server-core/extension";
+
+/** Limits how many jobs run concurrently. Further jobs wait in the order of `CallerQueue`. */
 export class Slots {
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting: CallerQueue<QueuedWork & { start(): void }>;
   #freeCount: number;
 
-  constructor(count: number) {
+  constructor(count: number, clock: Pick<Clock, "monotonicMs">) {
+    this.#waiting = new CallerQueue(clock);
     this.#freeCount = count;
   }
 
-  async run<Result>(job: () => Promise<Result>): Promise<Result> {
+  /** The job runs even if its client has left, because other requests may share its result. */
+  async run<Result>(
+    client: Pick<HttpExchange, "mayHaveLeft">,
+    job: () => Promise<Result>,
+  ): Promise<Result> {
     if (this.#freeCount > 0) this.#freeCount--;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    else {
+      const mayHaveLeft = () => client.mayHaveLeft === true;
+      await new Promise<void>((start) => this.#waiting.push({ start, mayHaveLeft }));
+    }
     try {
       return await job();
     } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#freeCount++;
-      else next();
+      const next = this.#waiting.take();
+      if (next === null) this.#freeCount++;
+      else next.start();
     }
   }
 }

@@ -74,7 +74,7 @@ export const rpc = route({
       const member = calls.host.replica.members().find(({ ID }) => ID === query.member);
       if (member === undefined) throw new Problem("MemberNotFound");
       const forward = () => forwardCall(calls, member, call);
-      return jsonReply(200, await output.budget.forwardedCalls.run(forward));
+      return jsonReply(200, await output.budget.withForwardingSlot(forward));
     }
     const isStale = WITHOUT_LEADER.test(name);
     return jsonReply(200, await calls.call(call, {}, { isStale }));

@@ -72,7 +72,7 @@ export const getCluster = route({
     // apply. A learner rejects that method, so Status is used there.
     if (replica.status().isLearner) await calls.call(maintenance.status, {}, { isStale: true });
     else await calls.call(cluster.memberList, {}, { isStale: true });
-    const members = await output.budget.remoteRequests.run(async () => {
+    const members = await output.budget.withRemoteSlot(async () => {
       calls.throwIfCanceled();
       const reports = await calls.host.clusterStatus();
       return await Promise.all(reports.map((report) => memberJson(calls, report)));

@@ -73,7 +73,7 @@ export const getStatsHistory = route({
   async handle({ calls, output }) {
     await accessOf(calls);
     const { host } = calls;
-    const reports = await output.budget.remoteRequests.run(() => {
+    const reports = await output.budget.withRemoteSlot(() => {
       calls.throwIfCanceled();
       return host.clusterStatus();
     });
