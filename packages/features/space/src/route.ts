@@ -40,7 +40,7 @@ export const getMaintenance = route({
   audit: () => ({ verb: "read" }),
   async handle({ calls, output }) {
     await accessOf(calls);
-    const reports = await output.budget.remoteRequests.run(() => {
+    const reports = await output.budget.withRemoteSlot(() => {
       calls.throwIfCanceled();
       return calls.host.clusterStatus();
     });

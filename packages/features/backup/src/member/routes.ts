@@ -85,7 +85,7 @@ export function backupFeature(backups: Backups): ApiFeature {
       needsRoot: true,
       audit: () => ({ verb: "read" }),
       async handle({ calls, output }) {
-        const status = await output.budget.remoteRequests.run(() => {
+        const status = await output.budget.withRemoteSlot(() => {
           calls.throwIfCanceled();
           return backups.clusterStatus();
         });
