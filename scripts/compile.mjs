@@ -20,7 +20,8 @@ export const COMPILED_STAMP = join(packagesFolder, ".compiled");
 /** Matches a relative specifier of a TypeScript file in esbuild's output. */
 const SPECIFIER = /((?:^(?:import|export|\}) (?:.* )?|\bimport\()"\.\.?\/[^"]*\.)tsx?"/gm;
 
-const { compilerOptions } = JSON.parse(readFileSync(join(root, "tsconfig.base.json"), "utf8"));
+const OPTIONS_FILE = join(root, "tsconfig.base.json");
+const { compilerOptions } = JSON.parse(readFileSync(OPTIONS_FILE, "utf8"));
 
 /** Unlike the modification time, the change time also advances if an older file is moved here. */
 const changedAtMs = (path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
@@ -51,10 +52,14 @@ function removeOrphans(workspace, sources) {
 
 /** @throws Error that lists the syntax errors of a file. */
 export async function compile() {
+  // Changed options make every output stale, and with it the bundles.
+  const optionsMs = Math.max(changedAtMs(OPTIONS_FILE), changedAtMs(new URL(import.meta.url)));
   const changed = workspaces.flatMap((workspace) => {
     const sources = sourcesOf(workspace);
     removeOrphans(workspace, sources);
-    return sources.filter((source) => changedAtMs(source) >= changedAtMs(outputOf(source)));
+    return sources.filter(
+      (source) => Math.max(optionsMs, changedAtMs(source)) >= changedAtMs(outputOf(source)),
+    );
   });
   if (!changed.every(isTestCode)) writeFileSync(COMPILED_STAMP, "");
   await Promise.all(changed.map(compileFile));
