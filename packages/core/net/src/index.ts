@@ -19,6 +19,7 @@ export { lookUpSrv, type SrvLookupOptions } from "./resolver/srv-lookup.ts";
 export { namesBeyondHostsFile } from "./resolver/system-names.ts";
 export { usableSource } from "./source-address.ts";
 export { Alert, fatalAlertRecord, remoteAlertText, serverTrafficSecret } from "./tls/alerts.ts";
+export { authorizeClient, clientCommonName } from "./tls/client-name.ts";
 export { checkHost, connectTls, type TlsSettings, type TlsTarget } from "./tls/connect.ts";
 export { secureContextOptions, type TlsProtocol } from "./tls/context.ts";
 export { leafCertificate, parseCaBundle, privateKeyOf, TlsInputError } from "./tls/credentials.ts";

@@ -5,10 +5,11 @@
 
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import type { PeerCertificate, TLSSocket } from "node:tls";
+import type { TLSSocket } from "node:tls";
 import { getHeapStatistics } from "node:v8";
 import { type Clock, Scheduler, type Timers } from "@kvorum/base";
 import { systemClock, unreferencedTimers } from "@kvorum/base/system";
+import { clientCommonName } from "@kvorum/net";
 import { uninitialized } from "../core/byte-copy.ts";
 import { completeLimits, type Http2Limits } from "../core/limits.ts";
 import { MemoryBudget } from "../core/memory-account.ts";
@@ -231,18 +232,6 @@ function peerOf(socket: Duplex, address: string): Peer {
   const host = address.includes(":") ? `[${address}]` : address;
   return {
     address: remotePort === undefined ? address : `${host}:${remotePort}`,
-    tlsCommonName: commonNameOf(socket as TLSSocket),
+    tlsCommonName: clientCommonName(socket),
   };
-}
-
-/**
- * Returns the common name of a client certificate verified against our CAs. A resumed session is
- * reported as authorized even if it has no certificate.
- */
-function commonNameOf(socket: TLSSocket): string | null {
-  if (socket.authorized !== true || typeof socket.getPeerCertificate !== "function") return null;
-  const certificate: Partial<PeerCertificate> | null = socket.getPeerCertificate();
-  if (certificate?.raw === undefined) return null;
-  const name = certificate.subject?.CN as string | readonly string[] | undefined;
-  return (typeof name === "string" ? name : name?.at(-1)) ?? "";
 }

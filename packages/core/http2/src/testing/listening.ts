@@ -2,6 +2,7 @@
 
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
+import { authorizeClient } from "@kvorum/net";
 import { Http2Server, type Http2ServerOptions } from "../shell/server.ts";
 
 export interface Listening {
@@ -16,7 +17,11 @@ export async function listen(options: Http2ServerOptions, tls?: TlsOptions): Pro
   const server: Server =
     tls === undefined
       ? createServer((socket) => http2.accept(socket, null))
-      : createTlsServer({ ALPNProtocols: ["h2"], ...tls }, (socket) => http2.accept(socket, null));
+      : createTlsServer({ ALPNProtocols: ["h2"], ...tls }, (socket) => {
+          if (socket.authorized)
+            authorizeClient(socket, String(socket.getPeerCertificate().subject?.CN ?? ""));
+          http2.accept(socket, null);
+        });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   return {
     http2,

@@ -13,6 +13,7 @@ import { KeyUsage } from "./extensions.ts";
 import { nameConstraintViolation } from "./name-constraints.ts";
 import { hasValidPolicies } from "./policies.ts";
 import type { TrustStore } from "./trust-store.ts";
+import { VerifiedSignatures } from "./verified-signatures.ts";
 
 export interface VerifyOptions {
   readonly trusted: TrustStore;
@@ -30,6 +31,8 @@ const ANY_EXTENDED_KEY_USAGE = "551d2500";
 const MAX_ISSUER_CANDIDATES = 100;
 const UNKNOWN_CA = "x509: certificate signed by unknown authority";
 
+const verified = new VerifiedSignatures();
+
 /**
  * Checks that some path leads from the leaf to a trusted certificate. Host names are not checked.
  * @param presented - the leaf, then possible intermediates in any order
@@ -45,7 +48,10 @@ export function verifyChain(presented: Chain, options: VerifyOptions): void {
   for (const path of candidatePaths(presented, options.trusted)) {
     const broken = linkError(path, options.nowMs);
     const error = broken ?? pathError(path, options.role);
-    if (error === null) return;
+    if (error === null) {
+      verified.addPath(path);
+      return;
+    }
     if (broken === null) pathFailure ??= error;
     else linkFailure ??= error;
   }
@@ -89,9 +95,10 @@ function isSameEntity(a: Certificate, b: Certificate): boolean {
 function linkError(path: Chain, nowMs: number): CertificateError | null {
   for (let index = path.length - 1; index > 0; index--) {
     const issuer = path[index]!;
+    const issued = path[index - 1]!;
     const problem =
       issuerProblem(path, index) ??
-      issuer.publicKey.signatureProblem(path[index - 1]!.signed) ??
+      (verified.has(issued, issuer) ? null : issuer.publicKey.signatureProblem(issued.signed)) ??
       validityError(issuer, nowMs)?.message;
     if (problem === undefined) continue;
     return new CertificateError(

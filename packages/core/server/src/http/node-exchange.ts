@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { overrideHttpClose, takenBytes } from "@kvorum/base/node-internals";
-import { abortResponse, RequestPipeline } from "@kvorum/net";
+import { abortResponse, clientCommonName, RequestPipeline } from "@kvorum/net";
 import { corkUntilNextTick } from "./cork.ts";
 import type { BodyReader, HttpExchange } from "./exchange.ts";
 import { LINGER_MS } from "./limits.ts";
@@ -215,10 +215,5 @@ export function isSecured(socket: Socket): socket is TLSSocket {
 }
 
 export function peerCommonName(request: IncomingMessage): string | null {
-  const { socket } = request;
-  if (!isSecured(socket) || !socket.authorized) return null;
-  const names: unknown = socket.getPeerCertificate().subject?.CN;
-  // If there are several common names, use the last, as Go does.
-  const name: unknown = Array.isArray(names) ? names.at(-1) : names;
-  return typeof name === "string" && name !== "" ? name : null;
+  return clientCommonName(request.socket) || null;
 }

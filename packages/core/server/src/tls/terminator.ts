@@ -12,6 +12,7 @@ import { createServer, type SecureContextOptions, type Server, type TLSSocket } 
 import { messageOf, type TimerHandle } from "@kvorum/base";
 import { hasReceivedEnd, rawSocketOf } from "@kvorum/base/node-internals";
 import {
+  authorizeClient,
   type Certificate,
   type Chain,
   fatalAlertRecord,
@@ -227,8 +228,7 @@ export class TlsTerminator {
     try {
       chain = side.verifyClient(socket);
       checkAllowedNames(chain[0], side.identity);
-      // The HTTP and gRPC servers read the common name only from an authorized socket.
-      socket.authorized = true;
+      authorizeClient(socket, chain[0].commonName);
       if (this.#passesWithoutWaiting(chain, handshake)) {
         onSecure(socket);
         return;

@@ -10,6 +10,7 @@ import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { FakeTime } from "@kvorum/base/testing";
 import { GrpcRoutes, Http2Server } from "@kvorum/http2";
 import type { TlsProtocol } from "@kvorum/net";
+import { clientCommonName } from "@kvorum/net";
 import { Logger } from "@kvorum/telemetry";
 import { chooseCipherSuites } from "../../config/cipher-suites.ts";
 import type { TlsFiles } from "../../config/server-config.ts";
@@ -144,8 +145,7 @@ export async function openSite(
   const http = createServer((request, response) => {
     const socket = request.socket as TLSSocket;
     const isSecure = socket.encrypted === true;
-    const name = isSecure && socket.authorized ? socket.getPeerCertificate().subject.CN : "-";
-    served.push(String(name));
+    served.push(clientCommonName(socket) ?? "-");
     response.end(isSecure ? "secure" : "plain");
   });
   const http2 = new Http2Server({ routes: new GrpcRoutes() });
