@@ -24,6 +24,7 @@ export const DEFAULT_CASES: readonly string[] = [
   "control plane",
   "mutual TLS put 256 B",
   "mutual TLS put 256 B, shared port",
+  "mutual TLS put 3 KB",
   "mutual TLS put 8 KB",
   "mutual TLS range",
   "Go client range 1000x1",

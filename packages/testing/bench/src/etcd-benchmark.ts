@@ -1,11 +1,13 @@
 /** Runs etcd's own load generator, `tools/benchmark`, which uses the Go client. */
 
-import { type ExecFileException, execFile } from "node:child_process";
+import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { LoadError } from "./load-run.ts";
 
 /** The name of the executable. `.ci/run` builds it from the test kit's peers/go-etcd/benchmark. */
 export const ETCD_BENCHMARK = "etcd-benchmark";
+/** Built from peers/go-client/readers. */
+export const GO_READERS = "etcd-go-readers";
 
 /** The Go client retries forever if it cannot connect. */
 const TIMEOUT_MS = 120_000;
@@ -26,22 +28,10 @@ export async function runEtcdBenchmark(args: readonly string[]): Promise<Benchma
   return parseReport(stdout);
 }
 
-/**
- * Sends requests for `durationMs`. The program has no time limit, so it is then terminated.
- * @throws Error if the program fails before that.
- */
-export async function warmUpWithEtcdBenchmark(
-  args: readonly string[],
-  durationMs: number,
-): Promise<void> {
-  try {
-    await promisify(execFile)(ETCD_BENCHMARK, [...args, `--total=${2 ** 30}`], {
-      timeout: durationMs,
-      maxBuffer: MAX_OUTPUT_BYTES,
-    });
-  } catch (error) {
-    if ((error as ExecFileException).killed !== true) throw error;
-  }
+/** Takes the arguments of `benchmark range`, and returns the p99 in µs on established connections. */
+export async function measureConnectedReads(args: readonly string[]): Promise<number> {
+  const { stdout } = await promisify(execFile)(GO_READERS, args, { timeout: TIMEOUT_MS });
+  return Number(stdout);
 }
 
 /** @throws LoadError if the report lists failed requests, which the exit status does not show. */

@@ -9,6 +9,7 @@ export interface Highlight {
 }
 
 const PUTS = { title: "Puts of 256 B", case: "mutual TLS put 256 B" };
+const MEDIUM_PUTS = { title: "Puts of 3 KB", case: "mutual TLS put 3 KB" };
 const LARGE_PUTS = { title: "Puts of 8 KB", case: "mutual TLS put 8 KB" };
 const READS = { title: "Reads", case: "mutual TLS range" };
 const CPU = { detail: "CPU per request", figure: "CPU" };
@@ -68,9 +69,12 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     { ...PUTS, ...P99 },
     { ...PUTS, ...CPU },
     one(PUTS.title, "gRPC and HTTP on one port", `${PUTS.case}, shared port`, "throughput"),
+    { ...MEDIUM_PUTS, ...rate("mutual TLS, 100 clients") },
+    { ...MEDIUM_PUTS, detail: "the first 10,000 of a new cluster", figure: "cold throughput" },
     { ...LARGE_PUTS, ...rate("mutual TLS, 100 clients") },
     { ...READS, ...rate("mutual TLS, 1,000 clients") },
     { ...READS, ...P99 },
+    { ...READS, detail: "p99 without handshakes", figure: "p99 without handshakes" },
   ],
   plain: [
     one("Reads", "Go client, 1,000 connections", "Go client range 1000x1", "throughput"),
@@ -83,6 +87,12 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     one("Failover", "leader killed", "failover", "next acknowledged write", {
       chart: "costs",
     }),
+    one(
+      "Frozen leader",
+      "failed writes of 20 clients",
+      "writes with a frozen leader",
+      "failed writes",
+    ),
     one("Isolated member", "p99 of all calls", "isolated member", "calls, p99"),
     one("Distance", "puts, 70 ms between members", "distance 70 ms between members", "puts"),
     one("Distance", "snapshot", "distance 70 ms between members", "snapshot download"),

@@ -6,7 +6,15 @@
 import { prefillPlan } from "../comparison.ts";
 import { smallLoad } from "../load-plan.ts";
 import { runLoad } from "../load-run.ts";
-import { type Figure, loadFigures, pidsOf, type Scenario } from "./scenario.ts";
+import {
+  COLD_REQUESTS,
+  coldFigures,
+  type Figure,
+  loadFigures,
+  pidsOf,
+  type Scenario,
+  WARM_UP_REQUESTS,
+} from "./scenario.ts";
 
 function scenario(size: number): Scenario {
   return {
@@ -19,12 +27,18 @@ function scenario(size: number): Scenario {
       for (const operation of ["range", "put"] as const) {
         const plan = { ...smallLoad({ operation, port, seed }), serverPids: pidsOf(cluster) };
         if (operation === "range") await runLoad(prefillPlan(port, plan));
-        const warmUpMs = isQuick ? 0 : 1000;
-        const connections = isQuick ? 2 : 100;
-        const many = await runLoad({ ...plan, connections, streams: 10, warmUpMs, durationMs });
-        const one = await runLoad({ ...plan, warmUpMs: warmUpMs / 2, durationMs: durationMs / 2 });
+        const busy = { ...plan, connections: isQuick ? 2 : 100, streams: 10 };
+        const cold = await runLoad({ ...busy, minReplies: isQuick ? 200 : COLD_REQUESTS });
+        for (let { count } = cold; !isQuick && count < WARM_UP_REQUESTS; ) {
+          count += (await runLoad({ ...busy, minReplies: WARM_UP_REQUESTS - count })).count;
+        }
+        // Each load has a new client process, which needs its own warm-up.
+        const warmUpMs = isQuick ? 0 : 500;
+        const many = await runLoad({ ...busy, warmUpMs, durationMs });
+        const one = await runLoad({ ...plan, warmUpMs, durationMs: durationMs / 2 });
         const all: Figure[] = [
           ...loadFigures(many, many.serverCpuUs!),
+          ...coldFigures(loadFigures(cold, cold.serverCpuUs!)),
           { name: "p50 of one client", value: one.p50Us / 1000, unit: "ms", better: "less" },
         ];
         figures.push(...all.map((figure) => ({ ...figure, name: `${operation}, ${figure.name}` })));

@@ -51,6 +51,18 @@ export function loadFigures(
   ];
 }
 
+/** V8 optimizes a function after a number of calls, so servers are warmed up by count and not by time. */
+export const WARM_UP_REQUESTS = 66_000;
+/** This many of those requests are measured as the cold figures. */
+export const COLD_REQUESTS = 10_000;
+
+/** Selects and renames the `loadFigures` of a server's first requests. */
+export function coldFigures(figures: readonly Figure[]): Figure[] {
+  return figures
+    .filter(({ name }) => name === "throughput" || name === "CPU")
+    .map((figure) => ({ ...figure, name: `cold ${figure.name}` }));
+}
+
 /** @throws LoadError if a member has exited. */
 export function pidsOf(cluster: Cluster): number[] {
   return cluster.members.map(({ pid, label }) => {
