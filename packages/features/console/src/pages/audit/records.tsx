@@ -45,7 +45,8 @@ function keysText(keys: Keys): string {
         : end === "\0"
           ? " and all later keys"
           : ` up to ${end}`;
-  return `${key}${range}${keys.count === undefined || key === "" ? "" : `, ${formatCount(keys.count, "key")}`}`;
+  const text = key === "\0" && end === "\0" ? "all keys" : `${key}${range}`;
+  return `${text}${keys.count === undefined || key === "" ? "" : `, ${formatCount(keys.count, "key")}`}`;
 }
 
 const flatten = (ops: readonly Keys[] = []): Keys[] =>
