@@ -6,6 +6,7 @@
 import { advantage, type Row, verdict, withUnit } from "./rows.ts";
 
 const TEXT = "#737d88";
+const LOSS = "#d9622b";
 const SERIES = [
   { server: "kvorum", name: "Kvorum", color: "#2f81f7" },
   { server: "etcd", name: "Go etcd", color: "#8c959f" },
@@ -58,7 +59,8 @@ function renderPair({ title, detail, row }: ChartPair, y: number): string[] {
     ];
   });
   const ratio = advantage(row, "kvorum", "etcd") ?? 1;
-  const color = ratio >= 1 ? SERIES[0].color : TEXT;
+  const isTie = !verdict(row).includes("×");
+  const color = isTie ? TEXT : ratio > 1 ? SERIES[0].color : LOSS;
   return [
     text(4, y + 13, title, 'font-size="14" font-weight="600"'),
     text(4, y + 30, detail, 'font-size="12"'),

@@ -78,9 +78,9 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
   ],
   plain: [
     one("Reads", "Go client, 1,000 connections", "Go client range 1000x1", "throughput"),
-    { title: "Reads", case: "range 1000x1", ...rate("one member, 1,000 connections") },
-    { title: "Puts", case: "put 1000x1", ...rate("one member, 1,000 connections") },
-    { title: "Watch events", case: "watch 100x10", ...rate("one member, 1,000 watchers") },
+    { title: "Reads", case: "range 1000x1", ...rate("no TLS, 1 member, 1,000 connections") },
+    { title: "Puts", case: "put 1000x1", ...rate("no TLS, 1 member, 1,000 connections") },
+    { title: "Watch events", case: "watch 100x10", ...rate("no TLS, 1 member, 1,000 watchers") },
     one("Kubernetes mix", "update, p50", "kubernetes mix", "update, p50"),
   ],
   faults: [
@@ -98,8 +98,10 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     one("Distance", "snapshot", "distance 70 ms between members", "snapshot download"),
     one("Slow disk", "leader", "slow disk on the leader", "put, p50", { chart: "costs" }),
     one("Slow disk", "client's follower", "slow disk on the follower", "put, p50"),
-    one("Flood", "puts", "flood", "puts, p99"),
-    one("Flood", "large reads", "flood", "large ranges, p99", { chart: "costs" }),
+    one("Flood", "puts, with rate limits set", "flood", "puts, p99"),
+    one("Flood", "large reads, with rate limits set", "flood", "large ranges, p99", {
+      chart: "costs",
+    }),
   ],
   operations: [
     one("Idle CPU", "after startup", "idle", "CPU after startup", { chart: "costs" }),

@@ -4,7 +4,13 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { test } from "node:test";
-import { repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import {
+  kvorumServer,
+  MemberProcess,
+  repositoryRoot,
+  skipWithout,
+  TemporaryDirectory,
+} from "@kvorum/testkit";
 import { npmInstall, REGISTRY_ACCESS, run } from "./user-commands.ts";
 
 const NEWEST = "12.2.3";
@@ -57,6 +63,21 @@ for (const version of VERSIONS) {
       installGlobally(out);
       shell(documented("npm install ./kvorum-client"), out);
       assert.equal(shell(`node -p 'require("kvorum-client").Etcd.name'`, out), "Etcd\n");
+    });
+
+    await t.test("runs the README's library example outside the checkout", async () => {
+      const folder = project("application");
+      shell(
+        documented("npm install CHECKOUT", "README.md").replace("CHECKOUT", directory.path),
+        folder,
+      );
+      const member = await MemberProcess.start({ command: kvorumServer()! });
+      t.after(() => member.dispose());
+      const [, example] = /```js\n(.*?)```/s.exec(
+        readFileSync(join(repositoryRoot, "README.md"), "utf8"),
+      )!;
+      writeFileSync(join(folder, "hello.mjs"), example!.replace("localhost:2379", member.endpoint));
+      assert.equal(shell(documented("node hello", "README.md"), folder), "hello\n");
     });
 
     await t.test("packs and installs a Git URL", { skip: skipGit(version) }, () => {
