@@ -28,8 +28,6 @@ export interface FastFailoverOptions {
   readonly node: RawNode;
   readonly loop: Pick<EffectLoop, "run">;
   readonly links: Pick<PeerLinks, "hasQuorumSince" | "isActive">;
-  /** Called when the leader of `term` has exited, even if fast failover is off. */
-  readonly leaderExited: (term: number) => void;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly settings: Pick<
@@ -63,13 +61,11 @@ export class FastFailover {
   /** Handles the transport's report that a peer is down. */
   peerDown(peerId: bigint): void {
     const { node, loop, links, clock, settings, logger } = this.#options;
-    if (node.lead !== peerId) return;
+    // Without pre-vote, a single follower's campaign would raise the term and depose the leader.
+    if (!settings.fastFailover || !settings.preVote || node.lead !== peerId) return;
     const atMs = clock.monotonicMs();
     // If the other links are down too, the cause is more likely the network or a shared proxy.
     if (!links.hasQuorumSince(atMs)) return;
-    this.#options.leaderExited(node.term);
-    // Without pre-vote, a single follower's campaign would raise the term and depose the leader.
-    if (!settings.fastFailover || !settings.preVote) return;
     logger.info("leader closed all streams and refuses connections; starting fast failover", {
       "leader-id": peerId.toString(16),
     });

@@ -156,11 +156,6 @@ export class PendingRequests {
     return isBound;
   }
 
-  /** Call when the process of the leader of `term` has exited, and so cannot relay proposals. */
-  leaderExited(term: number): void {
-    for (const pending of this.#pending) if (pending.term === term) pending.isConfined = true;
-  }
-
   /** Call when a snapshot replaces the store. It may contain any write that is in flight. */
   forbidResubmission(): void {
     for (const pending of this.#pending) this.#releaseData(pending);

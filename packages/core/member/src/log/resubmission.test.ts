@@ -126,7 +126,7 @@ test("a snapshot prevents the resubmission of earlier writes only", () => {
   assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "bound 2"]);
 });
 
-test("a client's unbound write fails early only if its leader cannot relay it", () => {
+test("a client's unbound write fails early only if this member was its leader", () => {
   const { state, node, proposals, add, submit, nextTerm } = setUp();
   state.mayHaveGo = true;
   add(1);
@@ -138,12 +138,10 @@ test("a client's unbound write fails early only if its leader cannot relay it", 
   proposals.failOrphaned();
   add(4);
   assert.deepEqual(submit(), ["2 TimeoutDueToLeaderFail", "unbound 3 4"]);
-  proposals.take(3n);
-  proposals.leaderExited(node.term);
   nextTerm();
   node.role = "leader";
   add(5);
-  assert.deepEqual(submit(), ["4 TimeoutDueToLeaderFail", "unbound 5"]);
+  assert.deepEqual(submit(), ["unbound 5"]);
   nextTerm();
   assert.deepEqual(submit(), ["5 TimeoutDueToLeaderFail"]);
 });

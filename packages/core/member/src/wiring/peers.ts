@@ -79,10 +79,7 @@ export function createPeers(context: MemberContext, log: LogParts) {
     appends,
     notices,
   });
-  const leaderExited = (term: number): void => log.waiters.leaderExited(term);
-  const failover = stops.tasks.use(
-    new FastFailover({ ...context, node, loop, links, leaderExited }),
-  );
+  const failover = stops.tasks.use(new FastFailover({ ...context, node, loop, links }));
   later.resolve({ releases, links, failover });
 
   const isRestoring = (): boolean => incoming.isReceiving || loop.isReplacingStore;

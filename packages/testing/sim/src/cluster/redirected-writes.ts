@@ -28,8 +28,9 @@ export function checkRedirectedWrites({ replica: { proposals } }: Member, node: 
     const failed = waiter.failed.bind(waiter);
     waiter.failed = (error) => {
       const isUnseen = unseen.delete(request);
+      // The request of a caller that has left cannot be distinguished from its identical retry.
       assert(
-        isUnseen || !RETRIED_ERRORS.has(error.code),
+        isUnseen || waiter.isWanted === false || !RETRIED_ERRORS.has(error.code),
         `a write that Raft has seen got ${error.code}`,
       );
       failed(error);

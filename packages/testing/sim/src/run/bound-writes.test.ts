@@ -45,8 +45,7 @@ for (const fault of ["exit", "power", "freeze"] as const) {
       await run(10);
       if (fault !== "freeze") cluster.crash(leader, fault);
       await elect();
-      const unbound = fault === "exit" ? LOST : "pending";
-      assert.deepEqual(writes.map(outcomeOf), hasGo ? [unbound, unbound] : [2, 3]);
+      assert.deepEqual(writes.map(outcomeOf), hasGo ? ["pending", "pending"] : [2, 3]);
       cluster.resume(leader);
       await run(1000);
       assert.equal(revision(), 1 + writes.filter(({ response }) => response.length > 0).length);
