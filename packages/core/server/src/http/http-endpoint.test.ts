@@ -389,6 +389,9 @@ for (const order of ["before", "after"]) {
     socket.write(REQUEST);
     const exchange = await requested;
     const body = "x".repeat(1 << 20);
+    // A long event-loop iteration must not make the client seem quiet.
+    const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 250);
+    (exchange.connection as Socket).once("finish", () => void setImmediate().then(block));
     endpoint.endConnections();
     socket.write(REQUEST.repeat(20_000));
     if (order === "before") exchange.respond(200, body);

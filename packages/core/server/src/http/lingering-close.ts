@@ -18,10 +18,16 @@ export function lingerOnClose(socket: Socket): void {
     // Detach the parser, and the listeners that pause the socket while requests are waiting.
     socket.removeAllListeners("data").removeAllListeners("resume");
     socket.on("data", () => {}).resume();
-    socket.end(() => {
-      const limit = unreferencedTimers.after(LINGER_MS, () => socket.destroy());
-      socket.once("close", () => limit.cancel());
-      socket.setTimeout(QUIET_MS, () => socket.destroy());
-    });
+    socket.end(() => destroyWhenQuiet(socket, LINGER_MS));
   });
+}
+
+function destroyWhenQuiet(socket: Socket, leftMs: number): void {
+  const { bytesRead } = socket;
+  const check = (): void => {
+    if (socket.bytesRead === bytesRead || leftMs <= QUIET_MS) socket.destroy();
+    else destroyWhenQuiet(socket, leftMs - QUIET_MS);
+  };
+  // Timers run before sockets are read, so after a long iteration every client would seem quiet.
+  unreferencedTimers.after(QUIET_MS, () => unreferencedTimers.soon(check));
 }
