@@ -11,10 +11,11 @@ import {
 } from "../workspaces.mjs";
 
 /** These modules define the switches. Nearly every test loads them, so only a use counts. */
-const DEFINITIONS = ["drills.ts", "time-limits.ts"].map((name) =>
+const DEFINITIONS = ["drills.ts", "shared-files.ts", "time-limits.ts"].map((name) =>
   join(packagesFolder, "core/base/src/testing", name),
 );
-const SWITCH = /\b(IS_DRILL|drillLimitMs|KVORUM_DRILLS)\b/;
+/** The shared files are a switch too, because CI passes without them by skipping their tests. */
+const SWITCH = /\b(IS_DRILL|drillLimitMs|KVORUM_DRILLS|sharedPath|skipWithoutShared)\b/;
 const REEXPORT = /^export \{[^}]*\} from /gm;
 /** Also matches a dynamic import, and the path of a worker or a child process. */
 const SPECIFIER = /"(?:(\.[^"\n]*)\.[jt]s|(@kvorum\/[\w-]+)([\w/-]*))"/g;

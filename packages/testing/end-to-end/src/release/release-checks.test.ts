@@ -97,6 +97,7 @@ test("CI replaces only the files that it runs in the same form", () => {
   assert.equal(checkOf(".drill.test"), "drills");
   assert.equal(checkOf("/crash-states."), "drills");
   assert.equal(checkOf("/malformed-grpc."), "drills", "a module that it imports has a time limit");
+  assert.equal(checkOf("/raft/src/testing/upstream."), "drills", "CI may lack the shared files");
 });
 
 test("the virtual machine runs alongside the untimed checks, and everything else runs alone", async () => {
