@@ -32,14 +32,20 @@ export const importCommand: Command = {
   summary: "Writes the keys of a file or directory to the cluster",
   notes:
     "Prints a plan and the command that applies it, and changes nothing unless --apply is given.\n" +
-    "Reads flat YAML or JSON, CSV with the headings key and value, and the output of 'kvorum export',\n" +
-    "'etcdctl get -w json' and 'consul kv export'. In a directory, each file is a key.\n" +
+    "Reads YAML, JSON, .properties, .env, CSV with the headings key and value, and the output of\n" +
+    "'kvorum export', 'etcdctl get -w json' and 'consul kv export'. In a directory, each file is a key.\n" +
     "Keys with leases, and Consul's sessions and locked keys, are skipped. Exits with 1 after a conflict.",
   flags: [
     text("prefix", "put this before each key; for a Consul export, the default is consul/"),
+    text("strip-prefix", "remove this from the start of each key, before --prefix is added"),
+    text("as-key", "store the whole file, byte for byte, under this key"),
+    bool("flatten", "read nested YAML or JSON as keys such as db/hosts/0"),
     bool("prune", "also delete the keys under --prefix that the source lacks"),
     {
-      ...text("format", "yaml, json or csv; by default the file's extension or contents decide"),
+      ...text(
+        "format",
+        "yaml, json, csv, properties or env; by default the file's extension or contents decide",
+      ),
       choices: CHOICES.format,
     },
     {
@@ -51,6 +57,7 @@ export const importCommand: Command = {
       `exit with 0 if the cluster matches the source, and with ${DIFFERS_EXIT_CODE} if it differs`,
     ),
     bool("show-secrets", "show the values that look like secrets"),
+    bool("no-values", "show only the keys in the plan"),
     int(
       "plan-revision",
       "treat changes after this revision as conflicts; by default the current one",

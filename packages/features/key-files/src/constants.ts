@@ -4,4 +4,7 @@
 export const DIFFERS_EXIT_CODE = 7;
 export const MAX_DEPTH = 64;
 
-export const CHOICES = { format: ["yaml", "json", "csv"], "empty-values": ["import", "skip"] };
+export const CHOICES = {
+  format: ["yaml", "json", "csv", "properties", "env"],
+  "empty-values": ["import", "skip"],
+};

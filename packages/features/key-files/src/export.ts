@@ -13,6 +13,7 @@ import {
 } from "@kvorum/feature-kit/command";
 import { INCOMPLETE_EXPORT, JSON_EXPORT, YAML_EXPORT } from "@kvorum/key-formats/export-file";
 import { BULK_KEYS, TOO_MANY_KEYS } from "@kvorum/key-formats/limits";
+import { namingPrefix } from "./denied.ts";
 
 const CHUNK_CHARS = 64 << 10;
 
@@ -34,10 +35,10 @@ export const run = defineRun(
     } catch (error) {
       // Truncated YAML is still valid, and `import --prune` would delete the missing keys.
       session.terminal.writeOut(`\n${INCOMPLETE_EXPORT}\n`);
-      throw error;
+      throw namingPrefix(error, session.args[0]!);
     }
   },
-  { positionals: [1, 1], promptsOnStderr: true },
+  { positionals: [1, 1], promptsOnStderr: true, handlesHangupAndQuit: true },
 );
 
 async function exportKeys(session: Session, progress: Progress | null) {

@@ -231,7 +231,13 @@ test("an invalid source or flag prevents every write", async (t) => {
     ["- --format csv", "b,1", /Row 1 .*"key" and "value"/],
     ["- --format csv", "key,value\nb,", /Row 2 .*--empty-values/],
     ["-", JSON.stringify({ b: 1, c: "x".repeat(1.5 * 2 ** 20) }), /"c" is .* too large/],
-    [huge, "", /limited to/],
+    [huge, "", /limited to 192 MiB/],
+    ["-", "b: [1]", /--flatten.*--as-key/],
+    ["- --as-key=", "1", /needs a name/],
+    ["- --as-key b --flatten", "1", /cannot be combined/],
+    [`${dirname(large)} --flatten`, "", /does not apply to a directory/],
+    ["- --strip-prefix b/", "b/c: 1\nd: 1", /"d" does not start with/],
+    ["- --strip-prefix b", "b: 1", /would be empty/],
     [`${huge}-missing`, "", /no such file/],
   ] as const) {
     const { exit, stderr } = await kvorum(`import ${words} --apply`, input);
@@ -258,7 +264,12 @@ test("a reader can check, and a denied write is not reported as uncertain", asyn
   const line = "import - --prefix a/ --prune --user bob:pw";
   assert.equal((await kvorum(`${line} --check`, "b: 1")).exit, 7);
   const { stderr } = await kvorum(`${line} --apply`, "b: 1");
-  assert.match(stderr, /permission denied/);
+  assert.match(stderr, /permission denied.*write .*"a\/"/);
+  for (const words of ["ls b/", "export b/", "import -"])
+    assert.match(
+      (await kvorum(`${words} --user bob:pw`, "b/x: 1\nb/y: 1")).stderr,
+      /denied.*"b\/"/,
+    );
   assert.doesNotMatch(stderr, /may or may not/);
 });
 
@@ -279,4 +290,103 @@ test("a plan skips an entry that had a lease, and masks a deleted secret", async
   const input = '[{"key":"lock","value":"","lease":"7"}]';
   const { stdout } = await kvorum("import - --prefix a/ --prune", input);
   assert.match(stdout, /skip .*lease.* a\/lock\ndelete a\/password\n.*masked/);
+});
+
+test("a whole or flattened file is planned, applied, checked and undone", async (t) => {
+  const { kvorum, follow, save, state } = await start(t);
+  const bytes = "\ufeffa:\r\n\0\udcff";
+  for (const [text, flags, keys, listed] of [
+    [bytes, "--as-key f", { "a/f": bytes }, /create a\/f\nPlan/],
+    ["x: {b: [1, ~]}", "--flatten --strip-prefix x/", { "a/b/0": "1" }, /0\nomit .* a\/b\/1\n/],
+  ] as const) {
+    const line = `import ${save("a.yaml", text)} --prefix a/ --no-values ${flags}`;
+    const plan = await kvorum(line);
+    const applied = await follow(plan.stdout);
+    assert.match(applied.stdout, listed);
+    assert.deepEqual([await state(), (await kvorum(`${line} --check`)).exit], [keys, 0]);
+    assert.match((await follow(applied.stdout)).stdout, /delete \S+\nPlan.*--no-values/s);
+    assert.deepEqual(await state(), {});
+  }
+});
+
+test("a mounted ConfigMap is read, and no other link is followed", async (t) => {
+  const { root, kvorum, follow, save, state } = await start(t);
+  for (const version of ["mount/..1", "mount/..2", "mount/.3", "other"])
+    save(`${version}/db/mode`, "red");
+  const link = (name: string, target: string) => {
+    rmSync(join(root, "mount", name), { force: true, recursive: true });
+    symlinkSync(target, join(root, "mount", name));
+  };
+  link("db", "..data/db");
+  link("..4", "../other");
+  const line = `import ${root}/mount --prefix a/`;
+  for (const target of ["../other", "..", ".3", "..4"]) {
+    link("..data", target);
+    assert.match((await kvorum(`${line} --check`)).stderr, /no file to import/);
+  }
+  save("mount/plain", "1");
+  link("outside", "../other");
+  link("..data", "..1");
+  const plan = await kvorum(line);
+  link("..data", "..2");
+  assert.match((await follow(plan.stdout)).stderr, /^Skipped \.3.*\nSkipped outside.*\n$/);
+  assert.deepEqual(await state(), { "a/db/mode": "red", "a/plain": "1" });
+});
+
+test("a prune that moves every key, or empties /, needs the pinned command", async (t) => {
+  const { etcd, kvorum, follow, put, state } = await start(t, { "a/k": "1", "/k": "1" });
+  await put("a/lock", "", (await etcd.client.unary(leases.grant, { TTL: 600 })).ID);
+  for (const [prefix, input] of [
+    ["a/", "x/y/k: 1\nlock: ''"],
+    ["a/", "k: 1"],
+    ["/", "b: 1"],
+  ]) {
+    const before = await state();
+    const { exit, stderr } = await kvorum(`import - --prefix ${prefix} --prune --apply`, input);
+    assert.deepEqual([exit, await state()], [1, before]);
+    assert.equal((await follow(stderr, input)).exit, 0);
+  }
+  for (const input of ["book: 1\nc: 1", "x/book: 1\nc: 2"])
+    assert.equal((await kvorum("import - --prefix a/ --prune --apply", input)).exit, 0);
+  await put("consul/shop/old", "1");
+  await kvorum(
+    "import - --prefix consul/shop/ --strip-prefix shop/ --prune --apply",
+    '[{"key":"shop/k","flags":0,"value":"eA=="}]',
+  );
+  assert.equal(Object.keys(await state()).join(), "/b,a/c,a/lock,a/x/book,consul/shop/k");
+});
+
+test("a large import stops at a conflict, but not at a key that has the wanted value", async (t) => {
+  const { kvorum, put, state } = await start(t, { "a/old": "1" });
+  for (const [value, expected] of [
+    ["other", [1, 2]],
+    ["x", [0, 200]],
+  ] as const) {
+    const writing = afterRanges(t, () => put("a/k0", value));
+    const { exit } = await kvorum(
+      "import - --prefix a/ --prune --apply",
+      JSON.stringify(manyKeys("k")),
+    );
+    writing.restore();
+    assert.deepEqual([exit, Object.keys(await state()).length], expected);
+  }
+});
+
+test("a plan masks a secret inside the old or new value, and shortens a long value", async (t) => {
+  const { kvorum } = await start(t, { a: "redis://:hunter@db", b: "hunter" });
+  const input = JSON.stringify({ a: "hunter", b: "password=hunter", c: "x\n".repeat(99) });
+  const { stdout } = await kvorum("import -", input);
+  assert.doesNotMatch(stdout, /hunter/);
+  assert.match(stdout, /create c\n( {2}\+x\n){40} {2}\(60 more lines\)/);
+});
+
+test("an export that SIGHUP or SIGQUIT interrupts is rejected", async (t) => {
+  const { env, kvorum } = await start(t, manyKeys("a/"));
+  for (const signal of ["hangUp", "quit"] as const) {
+    const terminal = new ScriptedTerminal({ env });
+    const interrupting = afterRanges(t, () => terminal[signal]());
+    const { stdout } = await runKvorum(["export", "a/"], { terminal });
+    interrupting.restore();
+    assert.match((await kvorum("import -", stdout)).stderr, /was interrupted/);
+  }
 });

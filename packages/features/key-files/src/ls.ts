@@ -6,6 +6,7 @@ import { badArguments, count } from "@kvorum/command-kit";
 import { bytesField, keyAfter, ofPrefix, toRequest } from "@kvorum/feature-kit";
 import { defineRun, printable, type Session } from "@kvorum/feature-kit/command";
 import { MAX_DEPTH } from "./constants.ts";
+import { namingPrefix } from "./denied.ts";
 
 const SLASH = 0x2f;
 /** Pages grow while they consist of keys to list, and shrink after a large folder. */
@@ -27,7 +28,12 @@ export const run = defineRun(
     if (depth < 1 || depth > MAX_DEPTH)
       throw badArguments(`--depth must be from 1 to ${MAX_DEPTH}`);
     const { client } = await session.etcd();
-    const { revision, items } = await list(session, client, textToBytes(args[0] ?? ""), depth);
+    const prefix = args[0] ?? "";
+    const { revision, items } = await list(session, client, textToBytes(prefix), depth).catch(
+      (error) => {
+        throw namingPrefix(error, prefix);
+      },
+    );
     const entries = items.map(({ path, keys }) => ({
       ...bytesField(keys ? "prefix" : "key", path),
       keys,

@@ -75,7 +75,7 @@ test("flat JSON and YAML keep their scalars as they are written", () => {
   assert.deepEqual(imported(json), pairs);
   assert.deepEqual(imported(yaml, "keys.YML"), pairs);
   assert.throws(() => imported("a:\n  b: c", "k.yaml"), /value of "a" must be a string/);
-  assert.throws(() => imported("a: 1\n---\nb: 2", "k.yaml"), /not valid YAML/);
+  assert.throws(() => imported("a: 1\n---\nb: 2", "k.yaml"), /Lines 1 and 2 each start/);
 });
 
 test("CSV is read as spreadsheets save it", () => {

@@ -1,13 +1,16 @@
 /** The file formats for import. The console loads this module on first use, because it includes the YAML parser. */
 
-import { isMap, isScalar, type Scalar } from "yaml";
-import { fromBase64 } from "./bytes.ts";
+import { isMap, isScalar } from "yaml";
+import { fromBase64, fromBytes, toLatin1 } from "./bytes.ts";
 import { areValidFlags, CONSUL_PREFIX } from "./consul.ts";
 import { parseCsv } from "./csv.ts";
 import { INCOMPLETE_EXPORT } from "./export-file.ts";
+import { flatten } from "./flatten.ts";
+import { FormatError, StructureError } from "./format-error.ts";
 import { BULK_KEYS, MAX_TOKENS, TOO_LARGE, TOO_MANY_KEYS, VALUE_BYTES } from "./limits.ts";
+import { parseSettings } from "./settings.ts";
 import { layoutOf, type Rows, type SheetLayout, sheetItems } from "./sheet.ts";
-import { parseYaml } from "./yaml.ts";
+import { losesText, parseYaml } from "./yaml.ts";
 
 export interface ImportedEntry {
   readonly key: string;
@@ -25,7 +28,19 @@ export interface ImportFile {
   readonly items?: readonly (Fields | null)[];
   /** The line number of each item, if it is known. */
   readonly lines?: readonly number[];
-  readonly origin?: "etcdctl" | "consul" | undefined;
+  readonly origin?: "etcdctl" | "consul" | "whole" | undefined;
+  /** The flattened paths that produce no key, because their value is null. */
+  readonly nulls?: readonly string[];
+  readonly warnings?: readonly string[];
+}
+
+export interface ReadOptions {
+  /** A file extension without the dot. It takes precedence over the file's name and contents. */
+  readonly format?: string | undefined;
+  /** Creates a key for each nested value of YAML or JSON. */
+  readonly flattens?: boolean;
+  /** Stores the file unparsed under this key. */
+  readonly asKey?: string | undefined;
 }
 
 export interface ImportChoices extends Partial<SheetLayout> {
@@ -39,14 +54,35 @@ const JSON_STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/.source;
 const JSON_MEMBER = RegExp(`(${JSON_STRING})\\s*:\\s*(${JSON_STRING}|[^\\s,}]+)`, "g");
 
 /**
- * Parses a console export, the output of `etcdctl get -w json` or `consul kv export`, a flat JSON or
- * YAML mapping, or CSV. The extension of `fileName` selects the format. Without a known
+ * Parses a console export, the output of `etcdctl get -w json` or `consul kv export`, JSON, YAML,
+ * CSV, `.properties` or `.env`. The extension of `fileName` selects the format. Without a known
  * extension, JSON and YAML are detected.
  * @throws Error if the file is invalid.
  */
-export function parseImport(bytes: Uint8Array, fileName: string): ImportFile {
+export function parseImport(
+  bytes: Uint8Array,
+  fileName: string,
+  options: ReadOptions = {},
+): ImportFile {
+  const { format = formatOf(fileName), flattens, asKey } = options;
+  if (asKey !== undefined) {
+    if (bytes.length > VALUE_BYTES) throw new Error(`The file ${TOO_LARGE}.`);
+    return { items: [{ key: asKey, value: fromBytes(bytes) }], origin: "whole" };
+  }
   try {
-    return parseText(decodeText(bytes), fileName);
+    const warnings: string[] = [];
+    const text = decodeText(bytes, format, warnings);
+    if (text.startsWith(INCOMPLETE_EXPORT) || text.includes(`\n${INCOMPLETE_EXPORT}`))
+      throw new Error(
+        "The file is from an export that failed or was interrupted. Export it again.",
+      );
+    if (flattens) return nestedItems(text, format);
+    if (format !== "properties" && format !== "env") return parseText(text, format);
+    const isLatin1 = warnings.length > 0;
+    const mapping = options.format || isLatin1 ? null : asMapping(text);
+    if (mapping) return mapping;
+    const file = parseSettings(text, format);
+    return { ...file, warnings: [...warnings, ...file.warnings] };
   } catch (cause) {
     // Millions of escapes in one value overflow the stack of a regular expression.
     if (!(cause instanceof RangeError)) throw cause;
@@ -54,14 +90,44 @@ export function parseImport(bytes: Uint8Array, fileName: string): ImportFile {
   }
 }
 
-function parseText(text: string, fileName: string): ImportFile {
+/** Returns the known extension, or an empty string. A name such as `.env.local` counts as `.env`. */
+function formatOf(fileName: string): string {
+  const name = fileName.toLowerCase();
+  const extension = /\.([ct]sv|txt|json|ya?ml|properties)$/.exec(name)?.[1];
+  return extension ?? (/\.env(?:\.[^/]*)?$/.test(name) ? "env" : "");
+}
+
+function parseText(text: string, format: string): ImportFile {
   const startsLikeJson = /^\s*[[{]/.test(text);
-  if (text.startsWith(INCOMPLETE_EXPORT) || text.includes(`\n${INCOMPLETE_EXPORT}`))
-    throw new Error("The file is from an export that failed or was interrupted. Export it again.");
-  if (/\.[ct]sv$/i.test(fileName) || (/\.txt$/i.test(fileName) && !startsLikeJson))
+  if (/[ct]sv/.test(format) || (format === "txt" && !startsLikeJson))
     return { rows: parseCsv(text) };
-  const isJson = /\.json$/i.test(fileName) || (startsLikeJson && !/\.ya?ml$/i.test(fileName));
+  const isJson = format === "json" || (startsLikeJson && !/ya?ml/.test(format));
   return isJson ? jsonItems(text) : yamlItems(text);
+}
+
+function nestedItems(text: string, format: string): ImportFile {
+  if (/[ct]sv|properties|env/.test(format)) throw new Error("Only YAML and JSON can be flattened.");
+  // Valid JSON is also YAML, whose parser keeps numbers as written and reports lines.
+  if (format === "json") parseJson(text);
+  return flatten(text);
+}
+
+/**
+ * For compatibility, a `.properties` or `.env` file that is valid flat YAML or JSON is read as such.
+ * Returns null for any other file, and if YAML would split a line such as `a=b: c` at the colon.
+ */
+function asMapping(text: string): ImportFile | null {
+  try {
+    const file = parseText(text, "");
+    const entries = entriesOf(file, { prefix: "/" })!;
+    const isJson = file.lines === undefined;
+    if (isJson) return file;
+    if (entries.some(({ key }) => key.includes("="))) return null;
+    return { ...file, warnings: ["The file is read as YAML, unless you select a format."] };
+  } catch {
+    // The parser of the file's own format reports any error.
+    return null;
+  }
 }
 
 /**
@@ -96,9 +162,9 @@ export function entriesOf(file: ImportFile, choices: ImportChoices): ImportedEnt
   });
 }
 
-function decodeText(bytes: Uint8Array): string {
+function decodeText(bytes: Uint8Array, format: string, warnings: string[]): string {
   if (String.fromCharCode(...bytes.subarray(0, 4)) === "PK\x03\x04")
-    throw new Error("The file is a workbook or a ZIP archive. Save the sheet as CSV UTF-8.");
+    throw new FormatError("The file is a workbook or a ZIP archive. Save the sheet as CSV UTF-8.");
   // Most files start with an ASCII character, so a zero byte also identifies UTF-16 without a BOM.
   const isBigEndian = bytes[0] === 0xfe || bytes[0] === 0;
   const isLittleEndian = bytes[0] === 0xff || bytes[1] === 0;
@@ -106,14 +172,19 @@ function decodeText(bytes: Uint8Array): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (cause) {
+    const isUnicode = encoding !== "utf-8" || toLatin1(bytes.subarray(0, 3)) === "\xef\xbb\xbf";
+    if (format === "properties" && !isUnicode) {
+      warnings.push("The file is not valid UTF-8, so it is read as Latin-1.");
+      return toLatin1(bytes);
+    }
     const advice = "Save it as UTF-8; in a spreadsheet, choose CSV UTF-8.";
-    throw new Error(`The file is not valid UTF-8 or UTF-16. ${advice}`, { cause });
+    throw new FormatError(`The file is not valid UTF-8 or UTF-16. ${advice}`, { cause });
   }
 }
 
 const notFlat = (key: string, position = ""): Error =>
-  new Error(
-    `${position}The value of "${key}" must be a string, a number or a boolean. Quote it, or use flat keys such as "${key}/name".`,
+  new StructureError(
+    `${position}The value of "${key}" must be a string, a number or a boolean in a file of flat keys.`,
   );
 
 const isNumeric = (field: unknown): boolean =>
@@ -130,14 +201,19 @@ function checkJsonTokens(text: string): void {
   }
 }
 
-function jsonItems(text: string): ImportFile {
+function parseJson(text: string): unknown {
   checkJsonTokens(text);
-  let document: unknown;
   try {
-    document = JSON.parse(text);
+    return JSON.parse(text);
   } catch (cause) {
-    throw new Error(`The file is not valid JSON: ${(cause as Error).message}.`, { cause });
+    // V8 quotes the text around the error, which may be a secret.
+    const reason = (cause as Error).message.replace(/, \.*".*/s, "");
+    throw new FormatError(`The file is not valid JSON: ${reason}.`, { cause });
   }
+}
+
+function jsonItems(text: string): ImportFile {
+  const document = parseJson(text);
   if (Array.isArray(document)) {
     if (!document.some((item) => isNumeric(item?.flags))) return { items: document };
     // Quote the flags, because JSON.parse rounds 64-bit numbers.
@@ -147,7 +223,9 @@ function jsonItems(text: string): ImportFile {
     return { items: JSON.parse(exact), origin: "consul" };
   }
   if (typeof document !== "object" || document === null)
-    throw new Error('The file must have the form {"a": "b"} or [{"key": "a", "value": "b"}].');
+    throw new FormatError(
+      'The file must have the form {"a": "b"} or [{"key": "a", "value": "b"}].',
+    );
   const { entries, kvs, more, cursor } = document as Fields;
   const items = kvs ?? entries;
   if (Array.isArray(items)) {
@@ -167,12 +245,13 @@ function yamlItems(text: string): ImportFile {
   const { contents, source, lineAt } = parseYaml(text);
   if (contents === null) throw new Error("The file is empty.");
   if (!isMap(contents))
-    throw new Error(
-      "The file must be a YAML mapping of keys to values. CSV needs the extension .csv or --format csv.",
+    throw new (isScalar(contents) ? FormatError : StructureError)(
+      "The file must be a YAML mapping of keys to values. Other formats need their extension, or --format csv, properties or env.",
     );
   const lines = contents.items.map(({ key }) => lineAt(key.range[0]));
   const items = contents.items.map(({ key, value }, i) => {
-    if (!isScalar(key) || !isScalar(value)) throw notFlat(String(key), `Line ${lines[i]}: `);
+    if (!isScalar(key) || !isScalar(value))
+      throw notFlat(isScalar(key) ? String(key) : "?", `Line ${lines[i]}: `);
     if (losesText(value, source))
       throw new Error(
         `Line ${lines[i]}: The value of "${String(key)}" starts with !, & or #. Quote it.`,
@@ -182,18 +261,10 @@ function yamlItems(text: string): ImportFile {
   return { items, lines };
 }
 
-/** Whether YAML has read a value such as `!x`, `&x` or `#fff` as a tag, an anchor or a comment. */
-function losesText({ tag, anchor, range, type, value }: Scalar, source: string): boolean {
-  // Ruby writes this tag before quoted strings.
-  if (tag === "!") return type === "PLAIN";
-  if (tag !== undefined) return !/^tag:yaml.org,2002:(?:str|int|float|bool|null)$/.test(tag);
-  if (type !== "PLAIN" || value !== "") return false;
-  // The scalar's `comment` would include the comments on the following lines.
-  return anchor !== undefined || /^[ \t]*#\w/.test(source.slice(range![0]));
-}
-
 function parseEntry(fields: Fields, origin: ImportFile["origin"]): ImportedEntry {
   const hadLease = Boolean(fields["lease"]);
+  if (origin === "whole")
+    return { key: fields["key"] as string, value: fields["value"] as string, hadLease };
   if (origin === "etcdctl") {
     // etcdctl omits an empty value.
     const value = "value" in fields ? base64(fields, "value") : "";
@@ -212,7 +283,7 @@ function textOrBase64(fields: Fields, name: string): string {
 
 function text(fields: Fields, name: string): string {
   const value = fields[name];
-  if (typeof value !== "string") throw new Error(`needs a string in "${name}"`);
+  if (typeof value !== "string") throw new StructureError(`needs a string in "${name}"`);
   if (/\p{Cs}/u.test(value)) throw new Error(`has an unpaired surrogate in "${name}"`);
   return value;
 }

@@ -36,3 +36,17 @@ test("a file that could exhaust the heap is rejected", () => {
   ] as const)
     assert.throws(() => entriesOf(parseImport(Buffer.from(text), name), {}), message);
 });
+
+test("aliases cannot multiply a file beyond the limits", () => {
+  for (const [leaf, level, message] of [
+    ["x", "[*, *]", /50000 keys/],
+    ["{}", "{<<: [*, *]}", /50000 keys/],
+    ["x".repeat(1 << 20), "[*, *]", /192 MiB/],
+  ] as const) {
+    const lines = Array.from(
+      { length: 40 },
+      (_, i) => `- &a${i} ${i === 0 ? leaf : level.replaceAll("*", `*a${i - 1}`)}\n`,
+    );
+    assert.throws(() => parseImport(Buffer.from(lines.join("")), "-", { flattens: true }), message);
+  }
+});

@@ -6,7 +6,9 @@ export const BULK_BYTES = 64 << 20;
 export const IMPORT_BYTES = 3 * BULK_BYTES;
 
 export const TOO_MANY_KEYS = `An import is limited to ${BULK_KEYS} keys. Split it by prefix.`;
+export const TOO_MANY_BYTES = `An import is limited to ${IMPORT_BYTES >> 20} MiB. Split it by prefix.`;
 
+export const MAX_LINES = 4_000_000;
 /** Bounds a syntax tree. An entry has about ten tokens. */
 export const MAX_TOKENS = 20 * BULK_KEYS;
 /** Decoding a value takes many times its size in memory. etcd recommends requests of at most 10 MiB. */

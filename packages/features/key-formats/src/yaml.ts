@@ -1,9 +1,16 @@
 /** Parses YAML in bounded memory. */
 
-import { Composer, CST, Lexer, LineCounter, Parser, visit } from "yaml";
-import { BULK_KEYS, MAX_TOKENS, TOO_LARGE, TOO_MANY_KEYS, VALUE_BYTES } from "./limits.ts";
+import { Composer, CST, Lexer, LineCounter, Parser, type Scalar, visit } from "yaml";
+import { FormatError, StructureError } from "./format-error.ts";
+import {
+  BULK_KEYS,
+  MAX_LINES,
+  MAX_TOKENS,
+  TOO_LARGE,
+  TOO_MANY_KEYS,
+  VALUE_BYTES,
+} from "./limits.ts";
 
-const MAX_LINES = 4_000_000;
 const MAX_DEPTH = 100;
 
 function hasMoreMatches(text: string, pattern: RegExp, limit: number): boolean {
@@ -24,7 +31,9 @@ export function parseYaml(text: string) {
   const lineAt = (offset: number) => lines.linePos(offset).line;
   // After a colon, the library quotes the source, which may be a secret.
   const invalid = (offset: number, reason: string) =>
-    new Error(`Line ${lineAt(offset)} is not valid YAML: ${reason.replace(/(?<=\w): .*/s, "")}.`);
+    new FormatError(
+      `Line ${lineAt(offset)} is not valid YAML: ${reason.replace(/(?<=\w): .*/s, "")}.`,
+    );
 
   function* tokens(): Generator<CST.Token> {
     const parser = new Parser(lines.addNewLine);
@@ -66,11 +75,24 @@ export function parseYaml(text: string) {
   const [document, second] = composer.compose(stream, true);
   const [error] = document!.errors;
   if (error !== undefined) throw invalid(error.pos[0], error.message);
-  if (second !== undefined) throw invalid(second.range[0], "Only one document is allowed");
+  if (second !== undefined)
+    throw new StructureError(
+      `Lines ${lineAt(document!.range[0])} and ${lineAt(second.range[0])} each start a YAML document.`,
+    );
   visit(document!, {
     Scalar(_key, scalar) {
       if (scalar.type?.startsWith("QUOTE")) scalar.value = decoded.get(scalar.range![0]);
     },
   });
   return { contents: document!.contents, source, lineAt };
+}
+
+/** Whether YAML has read a value such as `!x`, `&x` or `#fff` as a tag, an anchor or a comment. */
+export function losesText({ tag, anchor, range, type, value }: Scalar, source: string): boolean {
+  // Ruby writes this tag before quoted strings.
+  if (tag === "!") return type === "PLAIN";
+  if (tag !== undefined) return !/^tag:yaml.org,2002:(?:str|int|float|bool|null)$/.test(tag);
+  if (type !== "PLAIN" || value !== "") return false;
+  // The scalar's `comment` would include the comments on the following lines.
+  return anchor !== undefined || /^[ \t]*#\w/.test(source.slice(range![0]));
 }

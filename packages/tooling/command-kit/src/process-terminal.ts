@@ -206,6 +206,11 @@ export class ProcessTerminal implements Terminal {
     return () => process.off("SIGHUP", callback);
   }
 
+  onQuit(callback: () => void): () => void {
+    process.on("SIGQUIT", callback);
+    return () => process.off("SIGQUIT", callback);
+  }
+
   onInterrupt(callback: (signal: "SIGINT" | "SIGTERM") => void): () => void {
     const onInt = () => callback("SIGINT");
     const onTerm = () => callback("SIGTERM");

@@ -48,4 +48,6 @@ export interface Terminal {
   onInterrupt(callback: (signal: "SIGINT" | "SIGTERM") => void): () => void;
   /** Like `onInterrupt`, for SIGHUP. */
   onHangup(callback: () => void): () => void;
+  /** Like `onInterrupt`, for SIGQUIT. */
+  onQuit(callback: () => void): () => void;
 }

@@ -1,13 +1,14 @@
 /** Reads files within the limits of an import. */
 
-import { closeSync, fstatSync, openSync, readdirSync, readSync } from "node:fs";
-import { bytesToText, formatSize, textToBytes } from "@kvorum/base";
+import { closeSync, fstatSync, openSync, readdirSync, readlinkSync, readSync } from "node:fs";
+import { bytesToText, textToBytes } from "@kvorum/base";
 import { fromBytes } from "@kvorum/key-formats/bytes";
 import type { ImportedEntry } from "@kvorum/key-formats/import-file";
 import {
   BULK_KEYS,
   IMPORT_BYTES,
   TOO_LARGE,
+  TOO_MANY_BYTES,
   TOO_MANY_KEYS,
   VALUE_BYTES,
 } from "@kvorum/key-formats/limits";
@@ -18,8 +19,7 @@ const buffer = Buffer.alloc(64 << 10);
 const rawPath = (path: string): Buffer => Buffer.from(textToBytes(path));
 
 export function checkSize(bytes: number): void {
-  if (bytes > IMPORT_BYTES)
-    throw new Error(`An import is limited to ${formatSize(IMPORT_BYTES)}. Split it by prefix.`);
+  if (bytes > IMPORT_BYTES) throw new Error(TOO_MANY_BYTES);
 }
 
 /** Also reads a pipe, whose size is unknown. */
@@ -39,30 +39,67 @@ export function readFile(path: string): Uint8Array {
   }
 }
 
+const readLink = (path: string): string => bytesToText(readlinkSync(rawPath(path), "buffer"));
+
+function list(directory: string) {
+  return readdirSync(rawPath(directory), { withFileTypes: true, encoding: "buffer" }).map(
+    (type) => {
+      const name = bytesToText(type.name);
+      return { name, location: `${directory}/${name}`, type };
+    },
+  );
+}
+
+/**
+ * Lists a directory. In a mounted ConfigMap or Secret, the contents of the directory that `..data`
+ * links to replace the links to them. Adds that link and its target to `mounts`.
+ */
+function listMounted(directory: string, mounts: Map<string, string>) {
+  const items = list(directory);
+  const link = items.find(({ name, type }) => name === "..data" && type.isSymbolicLink());
+  const target = link && readLink(link.location);
+  const data = items.find(({ name, type }) => name === target && type.isDirectory());
+  if (!link || !data?.name.startsWith("..")) return items;
+  mounts.set(link.location, data.name);
+  const merged = new Map(list(data.location).map((item) => [item.name, item]));
+  for (const item of items) {
+    // A dot file is skipped in either case, and counts as a skipped link.
+    const isReplaced = item.type.isSymbolicLink() && merged.has(item.name) && item.name[0] !== ".";
+    if (!isReplaced && !item.name.startsWith("..")) merged.set(item.name, item);
+  }
+  return [...merged.values()];
+}
+
 /** Returns an entry for each file, and the relative paths that were skipped. */
 export function readDirectory(root: string, prefix: string) {
-  const files: string[] = [];
+  const files: { path: string; location: string }[] = [];
   const skipped: string[] = [];
-  const folders = [""];
+  const mounts = new Map<string, string>();
+  let link: string | undefined;
+  const folders = [{ path: "", location: root }];
   for (const folder of folders) {
-    for (const item of readdirSync(rawPath(`${root}/${folder}`), {
-      withFileTypes: true,
-      encoding: "buffer",
-    })) {
-      const name = bytesToText(item.name);
-      if (name.startsWith(".") || !(item.isFile() || item.isDirectory()))
-        skipped.push(folder + name);
-      else if (item.isDirectory()) folders.push(`${folder}${name}/`);
-      else if (files.push(folder + name) > BULK_KEYS) throw new Error(TOO_MANY_KEYS);
+    for (const { name, location, type } of listMounted(folder.location, mounts)) {
+      const path = folder.path + name;
+      if (type.isSymbolicLink()) link = path;
+      if (name.startsWith(".") || !(type.isFile() || type.isDirectory())) skipped.push(path);
+      else if (type.isDirectory()) folders.push({ path: `${path}/`, location });
+      else if (files.push({ path, location }) > BULK_KEYS) throw new Error(TOO_MANY_KEYS);
     }
   }
+  if (files.length === 0 && link !== undefined)
+    throw new Error(
+      `The directory has no file to import, because symbolic links such as ${link} are skipped. Copy the files, or import each with --as-key NAME.`,
+    );
   let bytes = 0;
-  const entries = files.map((path): ImportedEntry => {
-    const value = readFile(`${root}/${path}`);
+  const entries = files.map(({ path, location }): ImportedEntry => {
+    const value = readFile(location);
     if (value.length > VALUE_BYTES) throw new Error(`${path} ${TOO_LARGE}.`);
     bytes += value.length;
     checkSize(bytes);
     return { key: prefix + path, value: fromBytes(value), hadLease: false };
   });
+  // After an update, the kubelet deletes the old files, so the listing could be incomplete.
+  if ([...mounts].some(([location, target]) => readLink(location) !== target))
+    throw new Error("The volume was updated during the import. Run the command again.");
   return { entries, skipped: skipped.sort() };
 }

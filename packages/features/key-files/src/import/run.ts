@@ -19,8 +19,13 @@ import {
 } from "@kvorum/feature-kit/command";
 import { toBytes } from "@kvorum/key-formats/bytes";
 import { CHOICES, DIFFERS_EXIT_CODE } from "../constants.ts";
+import { namingPrefix } from "../denied.ts";
 import { conflictsOf, pairsAt, type Value } from "./compare.ts";
+import { PruneGuard } from "./prune-guard.ts";
 import { readSource, type Source } from "./source.ts";
+
+/** A plan shows at most this many lines of one value. */
+const VALUE_LINES = 40;
 
 export const run: Run = (call) => {
   const { args, flags, terminal } = call;
@@ -35,6 +40,11 @@ function checkFlags(flags: FlagSet): void {
   for (const [name, choices] of Object.entries(CHOICES)) {
     if (flags.isChanged(name) && !choices.includes(flags.string(name)))
       throw badArguments(`--${name} must be one of ${choices.join(", ")}`);
+  }
+  if (flags.isChanged("as-key")) {
+    if (flags.string("as-key") === "") throw badArguments("--as-key needs a name");
+    if (flags.bool("flatten") || flags.isChanged("format") || flags.isChanged("strip-prefix"))
+      throw badArguments("--as-key cannot be combined with --flatten, --format or --strip-prefix");
   }
   if (flags.bool("prune") && !flags.string("prefix").endsWith("/"))
     throw badArguments("--prune needs a --prefix that ends with a slash");
@@ -65,23 +75,36 @@ async function importKeys(session: Session, source: Source): Promise<number> {
   } catch (error) {
     const isStale =
       error instanceof ClientError && (error.code === "Compacted" || error.code === "FutureRev");
-    throw isStale ? stale("the cluster's history does not contain the plan's revision") : error;
+    if (isStale) throw stale("the cluster's history does not contain the plan's revision");
+    const access = flags.bool("apply") ? "read and write" : "read";
+    throw namingPrefix(error, flags.string("prefix") || commonPrefix(source), access);
   }
+}
+
+function commonPrefix({ entries }: Source): string {
+  const [first, last] = [[...(entries[0]?.key ?? "")], [...(entries.at(-1)?.key ?? "")]];
+  const end = first.findIndex((char, at) => char !== last[at]);
+  return (end < 0 ? first : first.slice(0, end)).join("");
 }
 
 function checkSizes({ name, entries }: Source, maxBytes: number): void {
   for (const { key, value } of entries) {
     const excess = writeBytes(textToBytes(key), toBytes(value)) - maxBytes;
     if (excess <= 0) continue;
-    const message = `${name}: The value of "${key}" is ${excess} bytes too large for a request. Split it, or pass the members' --max-request-bytes if that is higher.`;
+    const limit = Number((maxBytes / 2 ** 20).toPrecision(3));
+    const message = `${name}: The value of "${key}" is ${excess} bytes too large for a request of ${limit} MiB. Split it, or pass the members' --max-request-bytes if that is higher.`;
     throw new CommandError(ExitCode.Error, printable(message));
   }
 }
 
 /** Returns a command that reads the same source in the same way. */
 function importLine({ args, flags }: Session, more: readonly string[]): string {
-  const texts = ["prefix", "format", "empty-values"].filter((name) => flags.isChanged(name));
-  const bools = ["prune", "show-secrets"].filter((name) => flags.bool(name));
+  const texts = ["prefix", "strip-prefix", "as-key", "format", "empty-values"].filter((name) =>
+    flags.isChanged(name),
+  );
+  const bools = ["flatten", "prune", "show-secrets", "no-values"].filter((name) =>
+    flags.bool(name),
+  );
   return commandLine("import", args[0]!, [
     ...texts.flatMap((name) => [`--${name}`, flags.string(name)]),
     ...bools.map((name) => `--${name}`),
@@ -97,13 +120,17 @@ async function planAndApply(session: Session, source: Source, connection: readon
   const planRevision = flags.counter("plan-revision") || revision;
   const pruned = flags.bool("prune") ? flags.string("prefix") : null;
   const masksSecrets = !flags.bool("show-secrets");
-  const plan = await readPlan(session, pairsAt(client, source, pruned, planRevision), {
+  const pairs = pairsAt(client, source, pruned, planRevision);
+  const guard = pruned === null ? null : new PruneGuard(pruned);
+  const plan = await readPlan(session, guard?.observe(pairs) ?? pairs, {
     command: "import",
     title: `Comparing ${source.name} with revision ${planRevision}`,
     fields: { planRevision, sourceDigest: source.digest },
     update: "update",
     skips: { kept: "its file was skipped" },
     masksSecrets,
+    valueLines: flags.bool("no-values") ? 0 : VALUE_LINES,
+    nulls: source.nulls,
   });
   const matches = plan.groups.length === 0;
   if (flags.bool("check")) {
@@ -115,10 +142,14 @@ async function planAndApply(session: Session, source: Source, connection: readon
   const applies = flags.bool("apply");
   const undo = applies && !matches ? await undoScope(session, client, plan) : null;
   const pin = ["--plan-revision", `${planRevision}`, "--source-digest", source.digest];
+  const applyCommand = importLine(session, [...pin, "--apply", ...connection]);
+  requireReview(session, guard?.warning(), plan, applyCommand);
   const mask = masksSecrets ? ["--mask-secrets"] : [];
+  if (flags.bool("no-values")) mask.push("--no-values");
   const exitCode = await offerOrApply(session, client, plan, {
     valuesOf: async (steps) => steps.map((step) => step.source),
-    applyCommand: importLine(session, [...pin, "--apply", ...connection]),
+    applyCommand,
+    stopsAtConflict: true,
     planCommand: importLine(session, connection),
     revertCommand: (words) =>
       commandLine("revert", undo!.key, [...undo!.flags, ...mask, ...words, ...connection]),
@@ -131,6 +162,25 @@ async function planAndApply(session: Session, source: Source, connection: readon
   if (session.args[0] === "-" && !applies && !matches)
     session.note("Pipe the same input into that command.");
   return exitCode;
+}
+
+/** If there is a warning, prints it with the plan, and allows only the plan's pinned command to write. */
+function requireReview(
+  session: Session,
+  warning: string | undefined,
+  plan: Plan<Value>,
+  applyCommand: string,
+): void {
+  const { flags } = session;
+  if (!warning || (flags.isChanged("plan-revision") && flags.isChanged("source-digest"))) return;
+  session.note(warning);
+  if (!flags.bool("apply")) return;
+  if (session.format === "json") session.print({ ...plan.json, applyCommand }, []);
+  const input = session.args[0] === "-" ? " with the same input" : "";
+  throw new CommandError(
+    ExitCode.Error,
+    `this plan needs a review, so nothing was written. If it is correct, run${input}:\n  ${applyCommand}`,
+  );
 }
 
 /** Returns the argument and flags of a `kvorum revert` that covers the written keys and that the user may run. */

@@ -5,12 +5,14 @@ import { statSync } from "node:fs";
 import { CommandError, count, ExitCode, type FlagSet, type Terminal } from "@kvorum/command-kit";
 import { printable } from "@kvorum/feature-kit/command";
 import { CONSUL_PREFIX } from "@kvorum/key-formats/consul";
+import { withAdvice } from "@kvorum/key-formats/format-error";
 import { entriesOf, type ImportedEntry, parseImport } from "@kvorum/key-formats/import-file";
 import { IMPORT_BYTES } from "@kvorum/key-formats/limits";
 import { dataRows, isFilled, layoutOf, type Rows } from "@kvorum/key-formats/sheet";
 import { checkSize, readDirectory, readFile } from "./files.ts";
 
 const DIGEST_CHARS = 24;
+const FLAG_NAMES = { flatten: "--flatten", asKey: "--as-key NAME" };
 
 export interface Source {
   readonly name: string;
@@ -18,46 +20,93 @@ export interface Source {
   readonly entries: readonly ImportedEntry[];
   /** The paths in a directory that were not read. `--prune` keeps the keys at and below them. */
   readonly skipped: readonly string[];
+  /** The keys that `--flatten` omits, because their value is null. */
+  readonly nulls: readonly string[];
   readonly warnings: readonly string[];
   /** Covers the parsed entries, so that a checkout with other line endings has the same digest. */
   readonly digest: string;
+}
+
+interface Contents extends Pick<Source, "skipped" | "nulls"> {
+  readonly entries: ImportedEntry[];
+  /** `--prefix`, or its default for this source. */
+  readonly prefix: string;
 }
 
 export function readSource(path: string, flags: FlagSet, terminal: Terminal): Source {
   const name = path === "-" ? "standard input" : path;
   const warnings: string[] = [];
   try {
-    let entries: ImportedEntry[];
-    let skipped: string[] = [];
-    if (path !== "-" && statSync(path).isDirectory()) {
-      if (flags.isChanged("format"))
-        throw new Error("--format does not apply to a directory, in which each file is one value.");
-      ({ entries, skipped } = readDirectory(path, flags.string("prefix")));
-    } else {
-      const bytes = path === "-" ? terminal.readInput(IMPORT_BYTES) : readFile(path);
-      checkSize(bytes.length);
-      entries = parse(bytes, path, flags, warnings);
-    }
+    const contents = readContents(path, flags, terminal, warnings);
+    const { entries, skipped, nulls } = stripPrefix(contents, flags.string("strip-prefix"));
     checkKeys(entries, flags, warnings);
-    for (const one of skipped)
+    for (const one of contents.skipped)
       warnings.push(`Skipped ${one}, which is a dot file, symbolic link or special file.`);
     entries.sort((a, b) => (a.key < b.key ? -1 : 1));
     const hash = createHash("sha256").update(JSON.stringify(skipped));
     for (const entry of entries)
       hash.update(JSON.stringify([entry.key, entry.value, entry.hadLease, entry.flags]));
-    return { name, entries, skipped, warnings, digest: hash.digest("hex").slice(0, DIGEST_CHARS) };
+    return {
+      name,
+      entries,
+      skipped,
+      nulls,
+      warnings,
+      digest: hash.digest("hex").slice(0, DIGEST_CHARS),
+    };
   } catch (error) {
     throw new CommandError(
       ExitCode.Error,
-      printable(`${name}: ${(error as Error).message}`),
+      printable(`${name}: ${withAdvice(error as Error, FLAG_NAMES)}`),
       error,
     );
   }
 }
 
-function parse(bytes: Uint8Array, path: string, flags: FlagSet, warnings: string[]) {
-  const file = parseImport(bytes, flags.isChanged("format") ? `.${flags.string("format")}` : path);
-  const prefix = flags.isChanged("prefix") ? flags.string("prefix") : undefined;
+function readContents(
+  path: string,
+  flags: FlagSet,
+  terminal: Terminal,
+  warnings: string[],
+): Contents {
+  if (path !== "-" && statSync(path).isDirectory()) {
+    const flag = flags.bool("flatten")
+      ? "flatten"
+      : ["format", "as-key"].find((name) => flags.isChanged(name));
+    if (flag)
+      throw new Error(`--${flag} does not apply to a directory, in which each file is one value.`);
+    const prefix = flags.string("prefix");
+    return { ...readDirectory(path, prefix), nulls: [], prefix };
+  }
+  const bytes = path === "-" ? terminal.readInput(IMPORT_BYTES) : readFile(path);
+  checkSize(bytes.length);
+  return parse(bytes, path, flags, warnings);
+}
+
+/** Removes `stripped`, which follows the added prefix, from each key. */
+function stripPrefix(contents: Contents, stripped: string): Contents {
+  if (stripped === "") return contents;
+  const { prefix } = contents;
+  const strip = (key: string, start: string) =>
+    key.startsWith(start + stripped) ? [start + key.slice(start.length + stripped.length)] : [];
+  const entries = contents.entries.map((entry) => {
+    const [key] = strip(entry.key, prefix);
+    if (key) return { ...entry, key };
+    const problem = key === "" ? "would be empty after" : "does not start with";
+    throw new Error(
+      `The key "${entry.key.slice(prefix.length)}" ${problem} --strip-prefix ${stripped}.`,
+    );
+  });
+  const skipped = contents.skipped.flatMap((path) => strip(path, ""));
+  return { prefix, entries, skipped, nulls: contents.nulls.flatMap((key) => strip(key, prefix)) };
+}
+
+function parse(bytes: Uint8Array, path: string, flags: FlagSet, warnings: string[]): Contents {
+  const [format, asKey, prefix] = ["format", "as-key", "prefix"].map((name) =>
+    flags.isChanged(name) ? flags.string(name) : undefined,
+  );
+  const file = parseImport(bytes, path, { format, asKey, flattens: flags.bool("flatten") });
+  warnings.push(...(file.warnings ?? []));
   const valueless = (["import", "skip"] as const).find(
     (one) => one === flags.string("empty-values"),
   );
@@ -76,7 +125,9 @@ function parse(bytes: Uint8Array, path: string, flags: FlagSet, warnings: string
     `Consul's flags are stored only below ${CONSUL_PREFIX}, and will be lost`,
     (entry) => (entry.flags ?? "0") !== "0" && !entry.key.startsWith(CONSUL_PREFIX),
   );
-  return entries;
+  const added = prefix ?? (file.origin === "consul" ? CONSUL_PREFIX : "");
+  const nulls = (file.nulls ?? []).map((key) => added + key);
+  return { entries, skipped: [], nulls, prefix: added };
 }
 
 function ambiguityOf(rows: Rows): string {
@@ -101,7 +152,7 @@ function checkKeys(entries: readonly ImportedEntry[], flags: FlagSet, warnings: 
     (start) => prefix.endsWith(start) && entries.every(({ key }) => key.startsWith(prefix + start)),
   );
   if (!repeated) return;
-  const message = `All keys already start with ${repeated}, so --prefix would write them under ${prefix}${repeated}. Create the file with 'kvorum export PREFIX/ --strip-prefix'.`;
+  const message = `All keys already start with ${repeated}, so --prefix would write them under ${prefix}${repeated}. Remove it with --strip-prefix, or create the file with 'kvorum export PREFIX/ --strip-prefix'.`;
   if (flags.bool("prune")) throw new Error(message);
   warnings.push(message);
 }

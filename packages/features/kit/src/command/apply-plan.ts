@@ -21,6 +21,8 @@ export interface ApplyOptions<Source> {
   readonly done: { readonly label: string; readonly field: string };
   /** Conflicts that the caller has found. If there are any, nothing is written. */
   readonly conflicts?: readonly Uint8Array[];
+  /** Writes neither the first transaction that has a conflict nor any later one. */
+  readonly stopsAtConflict?: boolean;
 }
 
 /** Filled in as the writes proceed, so that it is also valid after a failure. */
@@ -42,6 +44,7 @@ export async function offerOrApply<Source>(
   options: ApplyOptions<Source>,
 ): Promise<number> {
   const { applyCommand, conflicts = [] } = options;
+  const stopsAtConflict = options.stopsAtConflict || groups.length === 1;
   if (groups.length === 0 && conflicts.length === 0) {
     session.print(json, ["There is nothing to write."]);
     return ExitCode.Success;
@@ -66,7 +69,8 @@ export async function offerOrApply<Source>(
         modRevision,
         value: values[i] ?? null,
       }));
-      await applyGroup(client, writes, groups.length === 1, outcome);
+      await applyGroup(client, writes, stopsAtConflict, outcome);
+      if (stopsAtConflict && outcome.conflicts.length > 0) break;
       session.progress.at(outcome.written + outcome.alreadyWritten);
     }
   } catch (error) {
@@ -85,6 +89,8 @@ export async function offerOrApply<Source>(
     printOutcome(session, json, outcome, options);
   }
   if (outcome.conflicts.length === 0) return ExitCode.Success;
+  if (stopsAtConflict && outcome.written > 0)
+    session.note(`The ${command} stopped at its first conflict, and is incomplete.`);
   suggest(session, "For a new plan that shows the conflicting changes, run:", options.planCommand);
   return ExitCode.Error;
 }

@@ -3,7 +3,7 @@
 import { bytesToText, equalBytes } from "@kvorum/base";
 import { count } from "@kvorum/command-kit";
 import { splitHeader } from "@kvorum/key-formats/consul";
-import { isSecret } from "@kvorum/key-formats/secrets";
+import { containsSecret, isSecret } from "@kvorum/key-formats/secrets";
 import type { mvccpb } from "@kvorum/proto";
 import { diffLines } from "./line-diff.ts";
 import type { Session } from "./session.ts";
@@ -15,6 +15,7 @@ const LISTED_KEYS = 128;
 const REQUEST_BYTES = 1.5 * 2 ** 20;
 const REQUEST_HEADER_BYTES = 1024;
 const CONSUL_HEADER_BYTES = 256;
+const NULL_LABEL = "omit (null in the source)";
 
 /** One key in the wanted state and at the plan's revision. */
 export interface Pair<Source> {
@@ -46,6 +47,10 @@ export interface PlanOptions {
   /** The command's reasons for skipping a key, by their JSON field. */
   readonly skips: Readonly<Record<string, string>>;
   readonly masksSecrets: boolean;
+  /** The most lines to show for one value. With 0, only keys are shown. */
+  readonly valueLines: number;
+  /** Keys that the source names without a value. They are listed, but not compared. */
+  readonly nulls?: readonly string[];
   /** Additional fields of the JSON output. */
   readonly fields: object;
 }
@@ -82,7 +87,7 @@ export const maxWriteBytes = ({ flags }: Session): number =>
 export async function readPlan<Source>(
   session: Session,
   pairs: AsyncIterable<Pair<Source>>,
-  { command, title, update, masksSecrets, ...options }: PlanOptions,
+  { command, title, update, masksSecrets, valueLines, nulls = [], ...options }: PlanOptions,
 ): Promise<Plan<Source>> {
   const skips: PlanOptions["skips"] = {
     ...options.skips,
@@ -118,10 +123,11 @@ export async function readPlan<Source>(
       bytes: writeBytes(key, wanted),
     };
     if (steps.get(action)!.push(step) > LISTED_KEYS) continue;
-    const diff = action in skips ? [] : diffOf(pair, masksSecrets);
+    const diff = action in skips ? [] : diffOf(pair, masksSecrets, valueLines);
     show([`${label(action)} ${bytesToText(key)}`, ...diff.map((line) => `  ${line}`)]);
   }
-  for (const [action, { length }] of steps) {
+  for (const key of nulls.slice(0, LISTED_KEYS)) show([`${NULL_LABEL} ${key}`]);
+  for (const [action, { length }] of [...steps, [NULL_LABEL, nulls] as const]) {
     if (length > LISTED_KEYS)
       show([`${label(action)} ${count(length - LISTED_KEYS, "more key")}; -w json lists all`]);
   }
@@ -138,6 +144,7 @@ export async function readPlan<Source>(
   const json = {
     ...options.fields,
     ...Object.fromEntries(names),
+    ...(nulls.length > 0 && { nulls }),
     unchanged,
     atomic: groups.length <= 1,
     written: 0,
@@ -146,12 +153,17 @@ export async function readPlan<Source>(
   return { command, groups, compared, json };
 }
 
-function diffOf({ key, wanted, current }: Pair<unknown>, masksSecrets: boolean): string[] {
+function diffOf(
+  { key, wanted, current }: Pair<unknown>,
+  masksSecrets: boolean,
+  maxLines: number,
+): string[] {
+  if (maxLines === 0) return [];
   const before = current?.value ?? null;
-  const isMasked =
-    masksSecrets &&
-    [before, wanted].some((value) => value && isSecret(bytesToText(key), bytesToText(value)));
-  return isMasked
-    ? ["(the value is masked, because it looks like a secret)"]
-    : diffLines(before, wanted);
+  const looksSecret = (text: string) => isSecret(bytesToText(key), text) || containsSecret(text);
+  if (masksSecrets && [before, wanted].some((value) => value && looksSecret(bytesToText(value))))
+    return ["(the value is masked, because it looks like a secret)"];
+  const lines = diffLines(before, wanted);
+  if (lines.length <= maxLines) return lines;
+  return [...lines.slice(0, maxLines), `(${count(lines.length - maxLines, "more line")})`];
 }

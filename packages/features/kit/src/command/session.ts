@@ -34,6 +34,8 @@ export interface SessionOptions {
    * is aborted. By default they are closed, which cancels all calls.
    */
   readonly handlesInterrupt?: boolean;
+  /** Treats SIGHUP and SIGQUIT as interruptions too. */
+  readonly handlesHangupAndQuit?: boolean;
   /** Keeps the password prompt out of output that users redirect to a file. */
   readonly promptsOnStderr?: boolean;
 }
@@ -50,12 +52,17 @@ export function defineRun(
     checkPositionals(call, options.positionals ?? [0, 0]);
     const interruption = new AbortController();
     const session = new Session(call, interruption.signal, options);
-    const release = call.terminal.onInterrupt(() => {
-      // A second signal terminates the process.
+    const interrupt = () => {
+      // A second SIGINT or SIGTERM terminates the process.
       release();
       interruption.abort();
       if (options.handlesInterrupt !== true) session.close();
-    });
+    };
+    const release = call.terminal.onInterrupt(interrupt);
+    // These handlers stay installed, because both the shell and the kernel may send SIGHUP.
+    const otherReleases = options.handlesHangupAndQuit
+      ? [call.terminal.onHangup(interrupt), call.terminal.onQuit(interrupt)]
+      : [];
     try {
       return (await body(session)) ?? ExitCode.Success;
     } catch (error) {
@@ -66,6 +73,7 @@ export function defineRun(
       throw new CommandError(exitCode, message.split("\n").map(printable).join("\n"), error);
     } finally {
       release();
+      for (const releaseOther of otherReleases) releaseOther();
       session.close();
     }
   };

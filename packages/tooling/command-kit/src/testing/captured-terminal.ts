@@ -53,6 +53,10 @@ export class CapturedTerminal implements Terminal {
     return () => {};
   }
 
+  onQuit(): () => void {
+    return () => {};
+  }
+
   onInterrupt(): () => void {
     return () => {};
   }

@@ -14,6 +14,7 @@ export class ScriptedTerminal implements Terminal {
   #error = "";
   #nowNs = 0n;
   readonly #onHangup = new Set<() => void>();
+  readonly #onQuit = new Set<() => void>();
   readonly #onInterrupt = new Set<(signal: "SIGINT" | "SIGTERM") => void>();
 
   constructor(options: { input?: string; env?: { readonly [name: string]: string } } = {}) {
@@ -89,6 +90,16 @@ export class ScriptedTerminal implements Terminal {
   /** Simulates SIGHUP. */
   hangUp(): void {
     for (const callback of this.#onHangup) callback();
+  }
+
+  onQuit(callback: () => void): () => void {
+    this.#onQuit.add(callback);
+    return () => this.#onQuit.delete(callback);
+  }
+
+  /** Simulates SIGQUIT. */
+  quit(): void {
+    for (const callback of this.#onQuit) callback();
   }
 
   onInterrupt(callback: (signal: "SIGINT" | "SIGTERM") => void): () => void {

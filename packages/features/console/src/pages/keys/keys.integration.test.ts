@@ -227,6 +227,26 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     assert.equal((await stored("bin/"))["bin/\udcff\0"], "\udcfe\0");
   });
 
+  test("a nested file is imported as many keys or as one", async (t) => {
+    const text = "db:\r\n  hosts: [a, ~]\r\n";
+    const page = await fixture.open(t, "keys");
+    for (const [format, label, name, preview] of [
+      ["Nested YAML or JSON", "Prefix to add", "nested/", "nested/db/hosts/0"],
+      ["Whole file", "Key name", "nested/file", "nested/file"],
+    ] as const) {
+      await choose(page, "More actions", "Import keys");
+      await page
+        .getByLabel("File to import")
+        .setInputFiles({ name: "a.yml", mimeType: "text/yaml", buffer: Buffer.from(text) });
+      await shows(page, `use "${format}"`);
+      await page.getByLabel("Read as").selectOption({ label: format });
+      await page.getByLabel(label).fill(name);
+      await shows(page, preview);
+      await submit(page, "Import");
+    }
+    assert.deepEqual(await stored("nested/"), { "nested/db/hosts/0": "a", "nested/file": text });
+  });
+
   test("any two revisions are compared, and a key or a prefix is restored", async (t) => {
     const first = await fixture.put({ "past/a": "first", "past/b": "b" });
     await fixture.put({ "past/a": "second", "past/c": "c" });

@@ -169,7 +169,9 @@ function compactedError({ session, connection }: Revert, source: Source): Comman
 
 function revertCommand({ session, connection }: Revert, flags: readonly string[]): string {
   const prefix = session.flags.bool("prefix") ? ["--prefix"] : [];
-  const mask = session.flags.bool("mask-secrets") ? ["--mask-secrets"] : [];
+  const mask = ["mask-secrets", "no-values"]
+    .filter((name) => session.flags.bool(name))
+    .map((name) => `--${name}`);
   return commandLine("revert", session.args[0]!, [...prefix, ...mask, ...flags, ...connection]);
 }
 
@@ -184,6 +186,7 @@ async function planAndApply(revert: Revert, comparison: Comparison): Promise<num
     update: "revert",
     skips: { new: "created since; see --delete-new", changed: "written again since" },
     masksSecrets: flags.bool("mask-secrets"),
+    valueLines: flags.bool("no-values") ? 0 : Infinity,
   });
   const isEmpty = plan.groups.length === 0;
   const deletion = flags.bool("delete-new") ? ["--delete-new"] : [];

@@ -1,5 +1,6 @@
-import { splitHeader, storedValue } from "@kvorum/key-formats/consul";
+import { CONSUL_PREFIX, splitHeader, storedValue } from "@kvorum/key-formats/consul";
 import { formatExport } from "@kvorum/key-formats/export-file";
+import { withAdvice } from "@kvorum/key-formats/format-error";
 import type { ImportChoices, ImportFile } from "@kvorum/key-formats/import-file";
 import { IMPORT_BYTES } from "@kvorum/key-formats/limits";
 import { useState } from "preact/hooks";
@@ -7,7 +8,7 @@ import { useResource } from "../../../api/hooks.ts";
 import { formatCount } from "../../../text/format.ts";
 import { visible } from "../../../text/visible.ts";
 import { openDialog } from "../../../ui/dialog.tsx";
-import { Checkbox } from "../../../ui/fields.tsx";
+import { Checkbox, SelectField, TextField } from "../../../ui/fields.tsx";
 import { ErrorState } from "../../../ui/states.tsx";
 import { toast, toastError } from "../../../ui/toast.tsx";
 import { download } from "../../../ui/transfer.ts";
@@ -38,10 +39,29 @@ export function importKeys(): void {
   openDialog(<ImportDialog />);
 }
 
-async function readImport(file: File): Promise<ImportFile> {
+const FORMATS = {
+  auto: "Automatic",
+  flatten: "Nested YAML or JSON",
+  whole: "Whole file",
+  yaml: "Flat YAML",
+  json: "Flat JSON",
+  csv: "CSV",
+  properties: ".properties",
+  env: ".env",
+};
+const LISTED_NULLS = 20;
+
+function throwWithAdvice(cause: Error): never {
+  const names = { flatten: `"${FORMATS.flatten}"`, asKey: `"${FORMATS.whole}"` };
+  throw new Error(withAdvice(cause, names), { cause });
+}
+
+async function readImport(file: File, format: string): Promise<ImportFile> {
   if (file.size > IMPORT_BYTES) throw tooLarge();
   const { parseImport } = await import("@kvorum/key-formats/import-file");
-  return parseImport(new Uint8Array(await file.arrayBuffer()), file.name);
+  // The key of a whole file is passed as the prefix, so that typing it does not read the file again.
+  const options = { auto: {}, flatten: { flattens: true }, whole: { asKey: "" } }[format];
+  return parseImport(new Uint8Array(await file.arrayBuffer()), file.name, options ?? { format });
 }
 
 async function planImport(
@@ -50,7 +70,10 @@ async function planImport(
   overwrites: boolean,
   signal: AbortSignal,
 ): Promise<Plan | null> {
-  const entries = (await import("@kvorum/key-formats/import-file")).entriesOf(file, choices);
+  if (file.origin === "whole" && !choices.prefix) return null;
+  const entries = await import("@kvorum/key-formats/import-file")
+    .then(({ entriesOf }) => entriesOf(file, choices))
+    .catch(throwWithAdvice);
   if (entries === null) return null;
   const existing = await readKeys(
     entries.map(({ key }) => key),
@@ -78,9 +101,14 @@ async function planImport(
     )
       broken.push(key);
   const padded = entries.filter(
-    ({ key, value }) => file.rows && [key, value].some((cell) => /^ | $/.test(cell)),
+    ({ key, value }) =>
+      file.rows && [key.slice(choices.prefix?.length), value].some((cell) => /^ | $/.test(cell)),
   );
+  const { warnings = [], nulls = [] } = file;
   const notes = [
+    ...warnings.map((warning) => visible(warning)),
+    nulls.length > 0 &&
+      `Omitting ${formatCount(nulls.length, "null value")}, such as ${visible(nulls.slice(0, LISTED_NULLS).join(", "))}.`,
     padded.length > 0 &&
       `Spaces around the key or the value will be stored for ${formatCount(padded.length, "row")}, such as ${visible(padded[0]!.key)}.`,
     broken.length > 0 &&
@@ -97,17 +125,26 @@ function ImportDialog() {
   const [file, setFile] = useState<File | undefined>();
   const [overwrites, setOverwrites] = useState(true);
   const [choices, setChoices] = useState<ImportChoices>({});
-  const { data, error } = useResource(async () => file && (await readImport(file)), [file]);
+  const [format, setFormat] = useState("auto");
+  const [name, setName] = useState("");
+  const { data, error } = useResource(
+    async () => file && (await readImport(file, format).catch(throwWithAdvice)),
+    [file, format],
+  );
+  const root = data?.origin === "consul" && !choices.isPlain ? CONSUL_PREFIX : "";
+  const prefix = name ? root + name : undefined;
   return (
     <PlanDialog
       title="Import keys"
       submitLabel="Import"
-      plan={async (signal) => (data ? await planImport(data, choices, overwrites, signal) : null)}
-      inputs={[data, choices, overwrites]}
+      plan={async (signal) =>
+        data ? await planImport(data, { ...choices, prefix }, overwrites, signal) : null
+      }
+      inputs={[data, choices, prefix, overwrites]}
     >
       <p class="muted">
-        Choose a flat JSON or YAML file, a CSV file with keys and values in two columns, an export
-        of this console, or the output of <code>etcdctl get -w json</code> or{" "}
+        Choose a JSON, YAML, .properties or .env file, a CSV file with keys and values in two
+        columns, an export of this console, or the output of <code>etcdctl get -w json</code> or{" "}
         <code>consul kv export</code>.
       </p>
       <input
@@ -119,6 +156,20 @@ function ImportDialog() {
           setChoices({});
         }}
       />
+      <div class="sheet-fields">
+        <SelectField
+          label="Read as"
+          options={Object.entries(FORMATS).map(([value, title]) => ({ value, title }))}
+          value={format}
+          onValue={setFormat}
+        />
+        <TextField
+          label={format === "whole" ? "Key name" : "Prefix to add"}
+          isMono
+          value={name}
+          onValue={setName}
+        />
+      </div>
       <ErrorState error={error} />
       {data?.rows && <SheetFields rows={data.rows} chosen={choices} onChoice={setChoices} />}
       {data?.origin === "consul" && (

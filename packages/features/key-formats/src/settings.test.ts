@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { entriesOf, parseImport } from "./import-file.ts";
+
+function read(text: string | Buffer, name: string, format?: string) {
+  const entries = entriesOf(parseImport(Buffer.from(text), name, { format }), {})!;
+  return Object.fromEntries(entries.map(({ key, value }) => [key, value]));
+}
+
+test("properties have Java's separators, escapes and continued lines", () => {
+  const lines = [
+    "\ufeff# x\\",
+    "a = 1 ",
+    " ! x",
+    "b\\ c:\\u00e9\\t\\q",
+    "d x,\\",
+    "  #y\\\\",
+    "e",
+    "f==$a\\",
+  ];
+  for (const ending of ["\n", "\r\n", "\r"])
+    assert.deepEqual(read(lines.join(ending), "a.properties"), {
+      a: "1 ",
+      "b c": "é\tq",
+      d: "x,#y\\",
+      e: "",
+      f: "=$a",
+    });
+});
+
+test("Latin-1, quotes and a repeated key cause warnings", () => {
+  assert.match(parseImport(Buffer.from('a="b"'), "a.properties").warnings!.join(), /Quotes/);
+  const bytes = Buffer.from("a=1\na=é", "latin1");
+  assert.deepEqual(read(bytes, "a.properties"), { a: "é" });
+  assert.match(parseImport(bytes, "a.properties").warnings!.join(), /Latin-1.*Line 2 .*line 1/);
+  assert.throws(() => read(bytes, ".env"), /not valid UTF-8/);
+});
+
+test(".env has quotes and comments, and expands nothing", () => {
+  const text = `# x\r\nexport A=a#b # x\r\nB = '$A\\n # x'\nC="1\r\n\\"\\n\\d" # x\nD= # x\nE=#fff\nF=C:\\new`;
+  for (const name of [".env", "shop.ENV", "a/.env.local"])
+    assert.deepEqual(read(text, name), {
+      A: "a#b",
+      B: "$A\\n # x",
+      C: '1\n"\n\\d',
+      D: "",
+      E: "#fff",
+      F: "C:\\new",
+    });
+});
+
+test("an invalid line is named, and not quoted", () => {
+  for (const line of ["hunter", "B='hunter", 'B="a"hunter', 'B="a"#hunter', "=hunter"])
+    assert.throws(() => read(`A=1\n${line}\nC=1`, ".env"), /Line 2 (?!.*hunter)/);
+  assert.throws(() => read("a=1\nb=C:\\users", "a.properties"), /Line 2 .*\\u escape/);
+  assert.throws(() => read("# a=1", "a.properties"), /is empty/);
+});
+
+test("flat YAML keeps its result, unless a key has = or a format is selected", () => {
+  for (const name of ["a.properties", ".env"]) {
+    assert.deepEqual(read("a: 'b' # c", name), { a: "b" });
+    assert.deepEqual(read("a=b: c", name), { a: "b: c" });
+    assert.deepEqual(read("a=b: c", name, "yaml"), { "a=b": "c" });
+    assert.deepEqual(read("a: 'b' # c", name, "properties"), { a: "'b' # c" });
+  }
+});
+
+test("any escaped value is read back", () => {
+  const texts = fc
+    .array(fc.constantFrom(..."an u\\\"'#!=:$é\t\n\r\u2028"))
+    .map((all) => all.join(""));
+  const property = fc.property(texts, (a) => {
+    const quoted = JSON.stringify(a);
+    assert.deepEqual(read(`a=${quoted}\nb=1`, "-", "env"), { a, b: "1" });
+    const escaped = quoted.slice(1, -1).replaceAll(" ", "\\\n \\ ");
+    assert.deepEqual(read(`a=${escaped}\nb=1`, "-", "properties"), { a, b: "1" });
+  });
+  fc.assert(property, { seed: 1 });
+});

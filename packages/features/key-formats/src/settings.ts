@@ -1,0 +1,102 @@
+/** Reads `.properties` and `.env` files. Variables are not expanded, and no invalid line is skipped. */
+
+import { FormatError } from "./format-error.ts";
+import { BULK_KEYS, MAX_LINES, TOO_LARGE, TOO_MANY_KEYS, VALUE_BYTES } from "./limits.ts";
+
+type Setting = { readonly key: string; readonly value: string; readonly line: number };
+type Lines = Generator<[text: string, line: number], undefined>;
+
+const LISTED_DUPLICATES = 20;
+const ESCAPES: Record<string, string> = { n: "\n", r: "\r", t: "\t", f: "\f" };
+
+/** The last of several settings with one key takes precedence. */
+export function parseSettings(text: string, format: "properties" | "env") {
+  const settings = new Map<string, Setting>();
+  const warnings: string[] = [];
+  let duplicates = 0;
+  for (const setting of (format === "env" ? variables : properties)(linesOf(text))) {
+    const { key, line } = setting;
+    const earlier = settings.get(key);
+    if (earlier && ++duplicates <= LISTED_DUPLICATES)
+      warnings.push(`Line ${line} repeats the key "${key}", and replaces line ${earlier.line}.`);
+    if (settings.set(key, setting).size > BULK_KEYS) throw new Error(TOO_MANY_KEYS);
+  }
+  if (duplicates > LISTED_DUPLICATES) warnings.push(`In total, ${duplicates} lines repeat a key.`);
+  if (settings.size === 0) throw new Error("The file is empty.");
+  const items = [...settings.values()];
+  const quoted = format === "properties" && items.find(({ value }) => /^(["']).*\1$/.test(value));
+  if (quoted) warnings.push(`Quotes around a value will be stored, as on line ${quoted.line}.`);
+  return { items, lines: items.map(({ line }) => line), warnings };
+}
+
+/** The last line is always empty. */
+function* linesOf(text: string): Lines {
+  let line = 0;
+  for (const match of text.matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g)) {
+    if (line++ > MAX_LINES) throw new Error(`The file is limited to ${MAX_LINES} lines.`);
+    yield [checkLength(match[1]!, line), line];
+  }
+}
+
+function checkLength(text: string, line: number): string {
+  if (text.length > VALUE_BYTES) throw new Error(`Line ${line} ${TOO_LARGE}.`);
+  return text;
+}
+
+/** Follows the documentation of Java's `Properties.load`. */
+function* properties(lines: Lines): Generator<Setting> {
+  let [joined, line] = ["", 0];
+  const decode = (text: string) =>
+    text.replace(/\\(u[\da-fA-F]{4}|.)/gs, (_, code: string) => {
+      if (code === "u")
+        throw new FormatError(`Line ${line} has an invalid \\u escape. Double the backslash.`);
+      if (code.length === 1) return ESCAPES[code] ?? code;
+      return String.fromCharCode(Number.parseInt(code.slice(1), 16));
+    });
+  for (const [indented, number] of lines) {
+    const text = indented.replace(/^[ \t\f]+/, "");
+    if (joined === "") {
+      if (/^(?:[#!]|$)/.test(text)) continue;
+      line = number;
+    }
+    let continues = false;
+    for (let at = text.length - 1; text[at] === "\\"; at--) continues = !continues;
+    joined = checkLength(joined + (continues ? text.slice(0, -1) : text), line);
+    if (continues) continue;
+    const [start, key] = /^((?:[^\\=: \t\f]|\\.)*)[ \t\f]*[=:]?[ \t\f]*/s.exec(joined)!;
+    yield { key: decode(key!), value: decode(joined.slice(start.length)), line };
+    joined = "";
+  }
+}
+
+function* variables(lines: Lines): Generator<Setting> {
+  const isBlank = (text: string) => /^\s*(?:#|$)/.test(text);
+  for (const [text, line] of lines) {
+    if (isBlank(text)) continue;
+    const match = /^\s*(?:export\s+)?([\p{L}\p{M}\w./-]+)\s*=(?:\s*(["']))?/u.exec(text);
+    if (!match) throw new FormatError(`Line ${line} must have the form NAME=value.`);
+    const [start, key = "", quote] = match;
+    const rest = text.slice(start.length);
+    const [value, after] = quote
+      ? readQuoted(quote, rest, line, lines)
+      : [rest.split(/[ \t]#/, 1)[0]!.trim(), ""];
+    // In `"a"#b`, parsers disagree on whether `#b` is a comment.
+    if (!isBlank(after) || after[0] === "#")
+      throw new FormatError(`Line ${line} has text after the closing quote.`);
+    yield { key, value, line };
+  }
+}
+
+/** Consumes lines up to the closing quote. Returns the value and the text after that quote. */
+function readQuoted(quote: string, first: string, line: number, lines: Lines): [string, string] {
+  const closing = quote === "'" ? /^[^']*'/ : /^[^"\\]*(?:\\.[^"\\]*)*"/s;
+  let value = "";
+  for (let text: string | undefined = first; text !== undefined; text = lines.next().value?.[0]) {
+    const last = closing.exec(text)?.[0];
+    value = checkLength(value + (last?.slice(0, -1) ?? `${text}\n`), line);
+    if (last === undefined) continue;
+    if (quote === '"') value = value.replace(/\\([nrt"\\$])/g, (_, char) => ESCAPES[char] ?? char);
+    return [value, text.slice(last.length)];
+  }
+  throw new FormatError(`Line ${line} has an unclosed quote.`);
+}
