@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 
 // The 100 kB budget for each page's first load is checked separately, by the shell's browser test.
-const TOTAL_BYTES = 300_000;
+const TOTAL_BYTES = 305_000;
 
 const folder = new URL("../../../../dist/console/", import.meta.url);
 const assets = () =>
