@@ -23,8 +23,9 @@ const BOUNDED = [
   // The audit log's formatted callers, and the callers of --usage-tracking.
   "heads",
   "callers",
-  // The revisions of deleted services.
+  // The revisions and names of deleted services.
   "#deleted",
+  "#spellings",
   // The commit times of recent entries.
   "#observations",
   // The key index's hash tables, which are allocated on first use.
@@ -34,8 +35,9 @@ const BOUNDED = [
   "#known",
   // The sizes of recent peer messages.
   "#recent",
-  // The HPACK table of a connection.
+  // The HPACK table and the decoded headers of a connection.
   "#ring",
+  "#cache.list",
   // The response headers of recent revisions.
   "headers.#cache",
   // The events of the v2 store.
