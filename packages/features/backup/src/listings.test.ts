@@ -74,7 +74,7 @@ async function start(fullIntervalMs = 8000) {
     await world.run(10_000);
     store.lose(segments()[count + 1]!);
   }
-  return { world, listings, segments, checks, stopStandby, makeHole };
+  return { world, cluster, writer, listings, segments, checks, stopWriting, stopStandby, makeHole };
 }
 
 test("the writer's periodic checks share one listing", async () => {
@@ -119,3 +119,25 @@ test("a slow search for holes follows the last writes, and does not reach the sh
   assert.ok((await stopStandby()) < FLUSH_TIMEOUT_MS);
   assert.match(world.trace.join("\n"), /skipped the search for holes/);
 });
+
+for (const [name, isPartialFailing] of [
+  ["does not wait for the full listing", false],
+  ["reuses the full listing if the partial one fails", true],
+] as const) {
+  test(`a member that stops during its takeover ${name}`, async () => {
+    const { world, cluster, writer, listings, checks, stopWriting } = await start();
+    stopWriting();
+    writer.process!.kill();
+    cluster.write();
+    listings.fullDelayMs = 12_000;
+    if (isPartialFailing) listings.distort = () => assert.fail("start-after is not implemented");
+    while (listings.fullCount === 0) await world.run(10);
+    if (isPartialFailing) await world.run(9000);
+    const successor = cluster.members.find(
+      (member) => member !== writer && member.backups!.isWriter,
+    )!;
+    await world.finish(successor.stop());
+    assert.doesNotMatch(world.trace.join("\n"), /before shutdown|cleanup failed/);
+    await checks.checkLatest("graceful stop", cluster.lastIndex, "");
+  });
+}

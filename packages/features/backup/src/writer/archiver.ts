@@ -107,6 +107,7 @@ class Archiver {
   }
 
   flush(): Promise<void> {
+    this.#chain.interruptOpen();
     return this.#write(() => this.#chain.flush({ isStopping: true }));
   }
 

@@ -35,6 +35,8 @@ export class ChainKeeper {
   readonly #status: StatusReporter;
   /** The number of consecutive checks that have found the writer's chain damaged. */
   #failedChecks = 0;
+  /** The full listing that `#open` has requested and has yet to receive. */
+  #opening: { readonly listing: Promise<Chain[]>; readonly interrupt: () => void } | null = null;
 
   constructor(context: WriterContext, status: StatusReporter) {
     this.#context = context;
@@ -55,14 +57,21 @@ export class ChainKeeper {
     await this.writer?.writeHeartbeat();
   }
 
+  /** Makes a `sync` return if it is listing the archive to open a chain, so that `flush` can start. */
+  interruptOpen(): void {
+    this.#opening?.interrupt();
+  }
+
   /** Like `sync`, but needs no quorum, also works on a standby, and never starts a chain. */
   async flush({ isStopping }: { readonly isStopping: boolean }): Promise<void> {
     const { archive, calls } = this.#context;
+    const interrupted = this.#opening?.listing;
     const applied = await calls.currentMark();
     // A full listing of an old archive can take longer than a shutdown may.
     for (const isPartial of isStopping ? [true, false] : [false]) {
       if (this.writer !== null) break;
-      const chain = this.#newestChain(await (isPartial ? this.#listTails() : archive.chains()));
+      const listing = isPartial ? this.#listTails() : (interrupted ?? archive.chains());
+      const chain = this.#newestChain(await listing);
       if (chain !== undefined && chain.end.index >= applied.index) return;
       if (chain !== undefined) this.#use(await ChainWriter.resume(this.#context, chain, applied));
     }
@@ -167,7 +176,15 @@ export class ChainKeeper {
 
   async #open(): Promise<void> {
     const { archive, calls } = this.#context;
-    const chain = this.#newestChain(await archive.chains());
+    const chains = await new Promise<Chain[] | null>((resolve, reject) => {
+      const listing = archive.chains().finally(() => {
+        this.#opening = null;
+      });
+      this.#opening = { listing, interrupt: () => resolve(null) };
+      listing.then(resolve, reject);
+    });
+    if (chains === null) return;
+    const chain = this.#newestChain(chains);
     // Catch up after the listing, so that the member's log includes the end of the chain.
     const applied = await calls.catchUp();
     const writer =
