@@ -25,3 +25,31 @@ for (const spannedCount of [1, 2]) {
     );
   });
 }
+
+for (const [name, fullsCount] of [
+  ["only one snapshot", 1],
+  ["an empty partial listing", 2],
+] as const) {
+  test(`the tail of a chain with ${name} is the whole chain`, async () => {
+    const sketch = new SketchedArchive();
+    const chain = sketch.startChain();
+    sketch.segment(10, 1);
+    if (fullsCount === 2) sketch.full();
+    sketch.segment(10, 1);
+    const all = await sketch.destination.list();
+    const listed = await listChainTail(async (folder, after) => {
+      const objects = all.filter((object) => after === undefined && object.name.startsWith(folder));
+      return { objects, folders: [] };
+    }, chain);
+    assert.deepEqual(new Set(listed), new Set(all));
+  });
+}
+
+test("the log of a chain without a snapshot is not listed", async () => {
+  const requested: string[] = [];
+  await listChainTail(async (folder) => {
+    requested.push(folder);
+    return { objects: [], folders: [] };
+  }, "chain");
+  assert.deepEqual(requested, ["chain/full/"]);
+});
