@@ -68,7 +68,7 @@ async function increment(member: ClusterMember, key: string, signal: AbortSignal
 }
 
 for (const isMixed of [false, true]) {
-  test(`counters stay exact through lost leaders${isMixed ? ", beside 0.9.0" : ""}`, {
+  test(`counters stay exact through lost leaders${isMixed ? ", alongside 0.9.0" : ""}`, {
     skip: isMixed && skipWithoutRelease(WITHOUT_BOUND_WRITES),
   }, async (t) => {
     const seed = testSeed(1);
@@ -114,7 +114,7 @@ for (const isMixed of [false, true]) {
 
 const MIXED = ["kvorum", "kvorum", "go"] as const;
 
-test("beside a Go member, a delete that a frozen leader holds does not fail early", {
+test("alongside a Go member, a delete that a frozen leader holds does not fail early", {
   skip: skipWithoutPrograms(MIXED),
 }, async () => {
   await withCluster({ programs: clusterPrograms(MIXED) }, async (cluster) => {

@@ -54,7 +54,7 @@ for (const fault of ["exit", "power", "freeze"] as const) {
 }
 
 for (const hasGo of [false, true]) {
-  test(`a deposed leader's own write ${hasGo ? "fails beside Go etcd" : "succeeds"}`, async () => {
+  test(`a deposed leader's own write ${hasGo ? "fails alongside Go etcd" : "succeeds"}`, async () => {
     const { network, leader, followers, addGo, cut, elect, put, run } = await setUp();
     if (hasGo) addGo();
     for (const follower of followers) cut(leader, follower);
