@@ -174,7 +174,7 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
   }
 
   get mayHaveLeft(): boolean {
-    return this.#origin.sender?.mayHaveLeft === true;
+    return this.isSenderGone || this.#origin.sender?.mayHaveLeft === true;
   }
 
   get isSenderGone(): boolean {
