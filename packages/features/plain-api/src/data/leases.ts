@@ -1,7 +1,7 @@
 /** Lease operations that several routes share. */
 
 import { lease } from "@kvorum/client";
-import { type Calls, Problem } from "@kvorum/feature-kit";
+import { Calls, Problem } from "@kvorum/feature-kit";
 import * as pb from "@kvorum/proto/etcdserverpb";
 
 export interface GrantedLease {
@@ -21,7 +21,9 @@ export async function grantLease(calls: Calls, ttlMs: number): Promise<GrantedLe
  */
 export async function discardLease(calls: Calls, id: bigint): Promise<void> {
   try {
-    await calls.detached().call(lease.revoke, { ID: id });
+    // With a sender that has disconnected, the write would not survive a change of leader.
+    const cleanup = new Calls(calls.host, { ...calls.caller, sender: undefined });
+    await cleanup.call(lease.revoke, { ID: id });
   } catch (error) {
     if (!(error instanceof Problem)) throw error;
   }
