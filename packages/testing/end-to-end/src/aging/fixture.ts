@@ -48,7 +48,9 @@ const BOUNDED = [
   "#verified",
   "#remembered",
   // The table of --auth-token-sharing.
-  "(this|#tokens).#tokens",
+  "(this|shared|#tokens).#tokens",
+  // The spans that wait for the next export.
+  "#queue.attributes",
   // The results of Consul's queries.
   "#cache.#entries",
   // The drill's own results.
