@@ -55,12 +55,16 @@ function list(directory: string) {
  * links to replace the links to them. Adds that link and its target to `mounts`.
  */
 function listMounted(directory: string, mounts: Map<string, string>) {
-  const items = list(directory);
+  let items = list(directory);
   const link = items.find(({ name, type }) => name === "..data" && type.isSymbolicLink());
   const target = link && readLink(link.location);
+  if (link && target?.startsWith("..")) {
+    mounts.set(link.location, target);
+    // An update may have created the target after the first listing.
+    items = list(directory);
+  }
   const data = items.find(({ name, type }) => name === target && type.isDirectory());
-  if (!link || !data?.name.startsWith("..")) return items;
-  mounts.set(link.location, data.name);
+  if (!data?.name.startsWith("..")) return items;
   const merged = new Map(list(data.location).map((item) => [item.name, item]));
   for (const item of items) {
     // A dot file is skipped in either case, and counts as a skipped link.
@@ -72,9 +76,23 @@ function listMounted(directory: string, mounts: Map<string, string>) {
 
 /** Returns an entry for each file, and the relative paths that were skipped. */
 export function readDirectory(root: string, prefix: string) {
+  const mounts = new Map<string, string>();
+  try {
+    return readTree(root, prefix, mounts);
+  } finally {
+    // After an update, the kubelet deletes the old files, so a read fails or a listing is incomplete.
+    checkUnchanged(mounts);
+  }
+}
+
+function checkUnchanged(mounts: Map<string, string>): void {
+  if ([...mounts].some(([location, target]) => readLink(location) !== target))
+    throw new Error("The volume was updated during the import. Run the command again.");
+}
+
+function readTree(root: string, prefix: string, mounts: Map<string, string>) {
   const files: { path: string; location: string }[] = [];
   const skipped: string[] = [];
-  const mounts = new Map<string, string>();
   let link: string | undefined;
   const folders = [{ path: "", location: root }];
   for (const folder of folders) {
@@ -98,8 +116,5 @@ export function readDirectory(root: string, prefix: string) {
     checkSize(bytes);
     return { key: prefix + path, value: fromBytes(value), hadLease: false };
   });
-  // After an update, the kubelet deletes the old files, so the listing could be incomplete.
-  if ([...mounts].some(([location, target]) => readLink(location) !== target))
-    throw new Error("The volume was updated during the import. Run the command again.");
   return { entries, skipped: skipped.sort() };
 }
