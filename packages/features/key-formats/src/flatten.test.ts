@@ -69,3 +69,9 @@ test("without an option, the error names the ways to read the file", () => {
       (error: Error) => advice.test(withAdvice(error, { flatten: "FLATTEN", asKey: "WHOLE" })),
     );
 });
+
+test("an error does not quote a password that YAML reads as a tag", () => {
+  assert.throws(() => parseImport(Buffer.from("password: !hunter2!"), "a.yml"), {
+    message: "Line 1 is not valid YAML: A tag has no suffix.",
+  });
+});

@@ -29,10 +29,10 @@ export function parseYaml(text: string) {
   const lines = new LineCounter();
   lines.addNewLine(0);
   const lineAt = (offset: number) => lines.linePos(offset).line;
-  // After a colon, the library quotes the source, which may be a secret.
+  // After a colon and in a tag's name, the library quotes the source, which may be a secret.
   const invalid = (offset: number, reason: string) =>
     new FormatError(
-      `Line ${lineAt(offset)} is not valid YAML: ${reason.replace(/(?<=\w): .*/s, "")}.`,
+      `Line ${lineAt(offset)} is not valid YAML: ${reason.replace(/(?<=\w): .*/s, "").replace(/^The !.* tag/, "A tag")}.`,
     );
 
   function* tokens(): Generator<CST.Token> {
