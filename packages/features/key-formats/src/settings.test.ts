@@ -78,3 +78,8 @@ test("any escaped value is read back", () => {
   });
   fc.assert(property, { seed: 1 });
 });
+
+test("backticks in .env are stored, with a warning", () => {
+  assert.deepEqual(read("A=`b`", ".env"), { A: "`b`" });
+  assert.match(JSON.stringify(parseImport(Buffer.from("A=`b`"), ".env", {})), /Quotes .* line 1/);
+});

@@ -24,7 +24,9 @@ export function parseSettings(text: string, format: "properties" | "env") {
   if (duplicates > LISTED_DUPLICATES) warnings.push(`In total, ${duplicates} lines repeat a key.`);
   if (settings.size === 0) throw new Error("The file is empty.");
   const items = [...settings.values()];
-  const quoted = format === "properties" && items.find(({ value }) => /^(["']).*\1$/.test(value));
+  // Some dotenv parsers treat backticks as quotes, and a shell runs the text between them.
+  const quotes = format === "env" ? /^`.*`$/ : /^(["']).*\1$/;
+  const quoted = items.find(({ value }) => quotes.test(value));
   if (quoted) warnings.push(`Quotes around a value will be stored, as on line ${quoted.line}.`);
   return { items, lines: items.map(({ line }) => line), warnings };
 }
