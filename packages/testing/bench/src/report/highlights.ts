@@ -70,7 +70,7 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     { ...PUTS, ...CPU },
     one(PUTS.title, "gRPC and HTTP on one port", `${PUTS.case}, shared port`, "throughput"),
     { ...MEDIUM_PUTS, ...rate("mutual TLS, 100 clients") },
-    { ...MEDIUM_PUTS, detail: "the first 10,000 of a new cluster", figure: "cold throughput" },
+    { ...MEDIUM_PUTS, detail: "cold", figure: "cold throughput" },
     { ...LARGE_PUTS, ...rate("mutual TLS, 100 clients") },
     { ...READS, ...rate("mutual TLS, 1,000 clients") },
     { ...READS, ...P99 },
@@ -87,18 +87,9 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     one("Failover", "leader killed", "failover", "next acknowledged write", {
       chart: "costs",
     }),
-    one(
-      "Frozen leader",
-      "failed writes of 20 clients",
-      "writes with a frozen leader",
-      "failed writes",
-    ),
     one("Isolated member", "p99 of all calls", "isolated member", "calls, p99"),
     one("Distance", "puts, 70 ms between members", "distance 70 ms between members", "puts"),
-    one("Distance", "snapshot", "distance 70 ms between members", "snapshot download"),
     one("Slow disk", "leader", "slow disk on the leader", "put, p50", { chart: "costs" }),
-    one("Slow disk", "client's follower", "slow disk on the follower", "put, p50"),
-    one("Flood", "puts, with rate limits set", "flood", "puts, p99"),
     one("Flood", "large reads, with rate limits set", "flood", "large ranges, p99", {
       chart: "costs",
     }),
