@@ -90,7 +90,7 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     one("Isolated member", "p99 of all calls", "isolated member", "calls, p99"),
     one("Distance", "puts, 70 ms between members", "distance 70 ms between members", "puts"),
     one("Slow disk", "leader", "slow disk on the leader", "put, p50", { chart: "costs" }),
-    one("Flood", "large reads, with rate limits set", "flood", "large ranges, p99", {
+    one("Flood", "large reads, with rate limits", "flood", "large ranges, p99", {
       chart: "costs",
     }),
   ],
