@@ -92,13 +92,17 @@ export const peers: Scenario = async (fixture) => {
       async installedSnapshots(n, collect) {
         const before = installedCount();
         await cluster.moveLeader(leader);
-        cluster.links.isolate(lagging);
-        for (let i = 0; i < 40; i++) await etcd.put("hot", `${n}`);
-        // Discards the entries that the links have held back, and makes all peers reconnect.
-        for (const relay of cluster.relays) relay.reset();
-        cluster.links.heal();
-        await Promise.all([until(() => installedCount() > before, { intervalMs: 200 }), collect()]);
-        await cluster.allServing();
+        async function fallBehind(): Promise<boolean> {
+          cluster.links.isolate(lagging);
+          for (let i = 0; i < 40; i++) await etcd.put("hot", `${n}`);
+          // Discards the entries that the links have held back, and makes all peers reconnect.
+          for (const relay of cluster.relays) relay.reset();
+          cluster.links.heal();
+          await Promise.all([cluster.agreement(), collect()]);
+          return installedCount() > before;
+        }
+        // Until its next tick after a snapshot, the leader serves the same follower from the WAL.
+        await until(fallBehind, { what: "an installed snapshot", intervalMs: 600 });
       },
     },
     async settle() {
