@@ -282,9 +282,10 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "read index without asking a quorum",
-    firstSeed: 13,
     shape: shaped({ kinds: ["partition"], count: 14, profile: "plain" }, (plan) => ({
       clientsCount: 8,
+      // Readers keep using a partitioned leader, whereas other clients wait for their writes.
+      readersCount: 3,
       settings: {
         ...plan.settings,
         // With these settings, a partitioned leader is slow to step down, while the other members
