@@ -25,6 +25,8 @@ interface Pending {
   /** The entry of a bound write, while it is in flight and may be submitted again. */
   data: Uint8Array | null;
   isRequeued: boolean;
+  /** Whether a leader was lost, rather than replaced by a transfer, while the proposal was in flight. */
+  hasLostLeader: boolean;
 }
 
 /** A write that is not in the log, and whose earlier submission can never enter it. */
@@ -65,6 +67,7 @@ export class PendingRequests {
       isConfined: false,
       data: null,
       isRequeued: false,
+      hasLostLeader: false,
     });
     assert(this.#pending.size > size, "a request ID is already pending");
   }
@@ -171,7 +174,9 @@ export class PendingRequests {
     for (const pending of this.#pending) {
       if (!pending.isConfined || pending.term >= term) continue;
       const { idLow, data, waiter } = pending;
-      if (data === null || waiter.isWanted === false || waiter.origin?.mayHaveLeft === true) {
+      // A transfer is too short for a client to time out, so a half-close then implies no disconnect.
+      const mayHaveLeft = pending.hasLostLeader && waiter.origin?.mayHaveLeft === true;
+      if (data === null || waiter.isWanted === false || mayHaveLeft) {
         failedIds.push(idLow);
         continue;
       }
@@ -196,10 +201,12 @@ export class PendingRequests {
    * Clients' writes are exempt, because a late one could overwrite the client's next write.
    */
   markOrphaned(): void {
-    this.#orphanedIds = this.#pending
-      .values()
-      .filter(({ idLow, term }) => term !== 0 && !this.isFromClient(idLow))
-      .map(({ idLow }) => idLow);
+    this.#orphanedIds = [];
+    for (const pending of this.#pending) {
+      if (pending.term === 0) continue;
+      pending.hasLostLeader = true;
+      if (!this.isFromClient(pending.idLow)) this.#orphanedIds.push(pending.idLow);
+    }
   }
 
   /**

@@ -72,15 +72,26 @@ test("lost writes are submitted again once per term and in order, unlike other p
   assert.deepEqual([submit(), inbox.queuedBytes], [["bound 1 4 5 6"], 0]);
 });
 
-test("a caller that has left or half-closed gets no second submission", () => {
-  const { add, submit, nextTerm } = setUp();
+test("after a lost leader, a caller that has left or half-closed gets no second submission", () => {
+  const { proposals, add, submit, nextTerm } = setUp();
   const [canceled, halfClosed, late] = [add(1), add(2), add(3)];
   submit();
   canceled.isWanted = false;
   halfClosed.origin!.mayHaveLeft = true;
+  proposals.markOrphaned();
   nextTerm();
   late.isWanted = false;
   assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "2 TimeoutDueToLeaderFail"]);
+});
+
+test("after a leadership transfer, a half-closed caller's write is submitted again", () => {
+  const { add, submit, nextTerm } = setUp();
+  const [canceled, halfClosed] = [add(1), add(2)];
+  submit();
+  canceled.isWanted = false;
+  halfClosed.origin!.mayHaveLeft = true;
+  nextTerm();
+  assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "bound 2"]);
 });
 
 test("a requeued write is not redirected or rejected, and keeps its timeout", () => {
