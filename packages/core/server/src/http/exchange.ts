@@ -36,6 +36,8 @@ export interface HttpExchange {
   readonly isConversation: boolean;
   /** True over HTTP/1.1, where the client sees each `write` as one HTTP chunk. */
   readonly hasChunks?: boolean;
+  /** True over HTTP/1.0, where `destroy` resets the connection if the response has started. */
+  readonly isHttp10?: boolean;
 
   /** Adds a response header. Must be called before the response starts. */
   setHeader(name: string, value: string): void;

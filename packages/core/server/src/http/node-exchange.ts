@@ -68,6 +68,10 @@ export class NodeExchange implements HttpExchange {
     return isSecured(this.#request.socket);
   }
 
+  get isHttp10(): boolean {
+    return this.#request.httpVersion === "1.0";
+  }
+
   get tlsCommonName(): string | null {
     return peerCommonName(this.#request);
   }

@@ -1,4 +1,7 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { MemoryServer } from "../testing/memory-server.ts";
 
@@ -15,4 +18,13 @@ test("a stopping member completes a proxied v2 watch, so that the client retries
   const watch = await fetch(`${server.url}/v2/keys/k?wait=true`, { headers });
   const [body] = await Promise.all([watch.text(), server.start()]);
   assert.equal(body, "");
+});
+
+test("a stopping member completes a v2 watch over HTTP/1.0, which nginx uses by default", async (t) => {
+  const server = await new MemoryServer(t).start();
+  const socket = connect(Number(new URL(server.url).port), "127.0.0.1");
+  socket.write("GET /v2/keys/k?wait=true HTTP/1.0\r\n\r\n");
+  await once(socket, "readable");
+  const [response] = await Promise.all([text(socket).catch(String), server.start()]);
+  assert.match(response, /^HTTP\/1.1 200 OK\r\n.*\r\n\r\n$/s);
 });

@@ -105,11 +105,13 @@ export class WatchResponse implements KeyspaceWatch {
    * complete response without an event for a change, or fail to parse it.
    *
    * A proxy is often its client's only endpoint. etcd's Go client then exits after a connection
-   * error, but retries after an empty response, which is also what etcd's proxy sends.
+   * error, but retries after an empty response, which is also what etcd's proxy sends. By default,
+   * nginx adds no `X-Forwarded-For`, but uses HTTP/1.0.
    */
   end(): void {
-    if (this.#exchange.header("x-forwarded-for") !== undefined) this.#complete();
-    else if (this.#stop()) this.#exchange.destroy();
+    const exchange = this.#exchange;
+    if (exchange.header("x-forwarded-for") !== undefined || exchange.isHttp10) this.#complete();
+    else if (this.#stop()) exchange.destroy();
   }
 
   /** Returns false if the watch has already stopped. */
