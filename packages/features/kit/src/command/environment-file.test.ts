@@ -6,7 +6,13 @@ import { parseEnvironmentFile } from "./environment-file.ts";
 
 for (const [text, value] of [
   ['A="/srv"/a', "/srv/a"],
-  ["A='a' \"b\" c", "abc"],
+  ["A='a' \"b\"c", "abc"],
+  ['export A="a";', "a"],
+  ['A="a"; export A', "a"],
+  ['A="" ; comment', ""],
+  ['export A="a" \\', "a"],
+  ["A='a' exec etcd", "a"],
+  ["A=a; b", "a; b"],
   ['A=a"b" c  ', 'a"b" c'],
   ["A=/srv/\\\na", "/srv/a"],
   ['A="a,\\\r\n b"', "a, b"],
@@ -27,6 +33,12 @@ for (const [text, value] of [
 
 test("an unclosed quote is an error", () => {
   assert.throws(() => parseEnvironmentFile('A="a\nB=b\n'), /A has no closing quote/);
+});
+
+test("an unclosed quote is ignored if it cannot affect a variable with the prefix", () => {
+  assert.deepEqual(parseEnvironmentFile('P_A=a\nB="b\nC=c\n', "P_"), { P_A: "a" });
+  assert.throws(() => parseEnvironmentFile('B="b\nP_A=a\n', "P_"), /B has no closing quote/);
+  assert.throws(() => parseEnvironmentFile('P_A="a\n', "P_"), /P_A has no closing quote/);
 });
 
 for (const seed of testSeeds("3")) {

@@ -1,7 +1,7 @@
 /**
  * Parses a file for systemd's `EnvironmentFile=`; see systemd.exec(5). `util.parseEnv` reads dotenv,
- * whose quoting differs. Shells read such files too, so `export` and trailing ` # comments` are
- * also accepted. Variables are not expanded.
+ * whose quoting differs. Shells read such files too, so `export`, trailing ` # comments` and shell
+ * code after a closing quote are also accepted. Variables are not expanded.
  */
 
 import { ValueError } from "@kvorum/base";
@@ -9,11 +9,13 @@ import { ValueError } from "@kvorum/base";
 const ASSIGNMENT = /[ \t]*(?:export[ \t]+)?(\w+)[ \t]*=/y;
 const QUOTED = /[ \t]*(?:'([^']*)'|"((?:[^"\\]|\\.)*)")/sy;
 const OPEN_QUOTE = /[ \t]*["']/y;
+/** After a closing quote, as in `A="a"; export A` or `export A="a" B="b"`. */
+const END_OF_SHELL_WORD = /[ \t;]/y;
 const UNQUOTED_WORD = /([ \t]*)((?:[^ \t\n\\]|\\.)+)/sy;
 const REST_OF_LINE = /[^\n]*\n?/y;
 
-/** @throws ValueError if a quote is not closed. */
-export function parseEnvironmentFile(content: string): Record<string, string> {
+/** @throws ValueError if an unclosed quote affects a variable whose name starts with `prefix`. */
+export function parseEnvironmentFile(content: string, prefix = ""): Record<string, string> {
   const text = content.replace(/^\ufeff/, "").replaceAll("\r\n", "\n");
   let position = 0;
   const read = (pattern: RegExp): RegExpExecArray | null => {
@@ -27,11 +29,19 @@ export function parseEnvironmentFile(content: string): Record<string, string> {
     const name = read(ASSIGNMENT)?.[1];
     if (name === undefined) continue;
     // Quotes are special only until the first unquoted character.
+    const start = position;
     let quoted = "";
     for (let part = read(QUOTED); part !== null; part = read(QUOTED))
       quoted += part[1] ?? part[2]!.replace(/\\(?:\n|(["\\`$]))/g, "$1");
-    if (read(OPEN_QUOTE) !== null)
+    if (read(OPEN_QUOTE) !== null) {
+      // systemd reads the rest of the file as this variable's value.
+      if (!name.startsWith(prefix) && !text.includes(prefix, position)) break;
       throw new ValueError(`the value of ${name} has no closing quote`);
+    }
+    if (position > start && read(END_OF_SHELL_WORD) !== null) {
+      variables.set(name, quoted);
+      continue;
+    }
     let unquoted = "";
     for (let part = read(UNQUOTED_WORD); part !== null; part = read(UNQUOTED_WORD)) {
       if (part[1] !== "" && part[2]!.startsWith("#")) {

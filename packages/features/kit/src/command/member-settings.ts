@@ -53,7 +53,10 @@ export function settingsOfText(text: string, reader: SettingsReader): MemberSett
     case "pod":
       return fromPod(parse(text)?.spec, reader);
     case "variables":
-      return effective(withVariables(new SettingsDraft(), parseEnvironmentFile(text)), reader);
+      return effective(
+        withVariables(new SettingsDraft(), parseEnvironmentFile(text, "ETCD_")),
+        reader,
+      );
     case "yaml":
       return fromConfigFile(text);
   }
