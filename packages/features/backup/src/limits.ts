@@ -13,6 +13,8 @@ export const MAX_RETRY_MS = 600_000;
 export const HEARTBEAT_INTERVALS = 6;
 /** A writer compares its chain with the archive's listing after this many segment intervals. */
 export const LISTING_CHECK_INTERVALS = 30;
+/** A stopping member also starts a full listing if the partial one takes longer than this. */
+export const PARTIAL_LISTING_HEAD_START_MS = 1000;
 /** After its last writes are archived, a stopping member waits this long for a full listing to find holes. */
 export const SHUTDOWN_LISTING_MS = 5000;
 /** A writer abandons its chain after this many consecutive checks have found it damaged. */

@@ -19,6 +19,7 @@ async function start(fullIntervalMs = 8000) {
   const listings = {
     fullCount: 0,
     fullDelayMs: 0,
+    folderDelayMs: 0,
     /** The number of segments that partial listings have returned. */
     segmentsCount: 0,
     /** Changes the result of a request with `start-after`. */
@@ -35,6 +36,7 @@ async function start(fullIntervalMs = 8000) {
         return client.list();
       },
       async listFolder(folder, after) {
+        if (listings.folderDelayMs > 0) await process.sleep(listings.folderDelayMs);
         const { objects, folders } = await client.listFolder(folder, after);
         listings.segmentsCount += objects.filter(({ name }) => name.endsWith(".seg")).length;
         return { objects: after === undefined ? objects : listings.distort(objects), folders };
@@ -103,6 +105,19 @@ for (const [name, distort] of Object.entries<(objects: Listed) => Listed>({
     assert.ok(listings.fullCount === 1 || listings.segmentsCount > segments().length);
   });
 }
+
+test("a stopping standby uses the full listing if each request is slow", async () => {
+  const { listings, stopStandby } = await start();
+  listings.fullDelayMs = listings.folderDelayMs = 4000;
+  await stopStandby();
+});
+
+test("a stopping standby uses a slow partial listing if the full one is slower", async () => {
+  const { listings, stopStandby } = await start();
+  listings.folderDelayMs = 1000;
+  listings.fullDelayMs = 12_000;
+  await stopStandby();
+});
 
 test("a stopping standby fills a hole that the writer has not ruled out", async () => {
   const { checks, makeHole, stopStandby } = await start(4000);

@@ -19,7 +19,7 @@ import {
 } from "@kvorum/archive";
 import { messageOf } from "@kvorum/base";
 import { MissingEntryError } from "@kvorum/storage";
-import { DAMAGE_CHECKS, SEGMENT_MARKS } from "../limits.ts";
+import { DAMAGE_CHECKS, PARTIAL_LISTING_HEAD_START_MS, SEGMENT_MARKS } from "../limits.ts";
 import { ChainWriter } from "./chain-writer.ts";
 import { ownChains, type WriterContext } from "./context.ts";
 import type { StatusReporter } from "./status-reporter.ts";
@@ -65,12 +65,16 @@ export class ChainKeeper {
   /** Like `sync`, but needs no quorum, also works on a standby, and never starts a chain. */
   async flush({ isStopping }: { readonly isStopping: boolean }): Promise<void> {
     const { archive, calls } = this.#context;
-    const interrupted = this.#opening?.listing;
+    let fullListing = this.#opening?.listing;
+    const listAll = () => {
+      fullListing ??= archive.chains();
+      return fullListing;
+    };
     const applied = await calls.currentMark();
     // A full listing of an old archive can take longer than a shutdown may.
     for (const isPartial of isStopping ? [true, false] : [false]) {
       if (this.writer !== null) break;
-      const listing = isPartial ? this.#listTails() : (interrupted ?? archive.chains());
+      const listing = isPartial ? this.#listTailsOrAll(listAll) : listAll();
       const chain = this.#newestChain(await listing);
       if (chain !== undefined && chain.end.index >= applied.index) return;
       if (chain !== undefined) this.#use(await ChainWriter.resume(this.#context, chain, applied));
@@ -78,6 +82,22 @@ export class ChainKeeper {
     if (await this.#isIntact()) await this.#writeSegments();
     if ((this.writer?.end.index ?? 0) >= applied.index) return;
     throw new BackupError(`no intact chain can take the entries up to index ${applied.index}`);
+  }
+
+  /**
+   * A partial listing needs several requests per chain, so for a small archive on a slow service
+   * the full listing is faster. Returns the listing that arrives first.
+   */
+  #listTailsOrAll(listAll: () => Promise<Chain[]>): Promise<Chain[]> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#context.environment.timers.after(PARTIAL_LISTING_HEAD_START_MS, () => {
+        // `flush` reports the error if it needs the full listing.
+        listAll().then(resolve, () => {});
+      });
+      this.#listTails()
+        .finally(() => timer.cancel())
+        .then(resolve, reject);
+    });
   }
 
   /** Returns no chains after an error. For example, a bucket policy may allow only one prefix to be listed. */
