@@ -1,32 +1,24 @@
 /** Lists recent changes, and follows new ones. */
 
-import { splitHeader } from "@kvorum/key-formats/consul";
-import { isSecret } from "@kvorum/key-formats/secrets";
 import { Eraser, Pause, Play, Radio } from "lucide";
 import { useMemo, useState } from "preact/hooks";
 import { useAction } from "../../api/hooks.ts";
 import type { Change } from "../../api/types.ts";
 import { useCommands } from "../../navigation/commands.ts";
 import { route, setParams } from "../../navigation/router.ts";
-import { formatBytes, formatCount } from "../../text/format.ts";
+import { formatCount, formatNumber } from "../../text/format.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { SearchField } from "../../ui/fields.tsx";
 import { PageHeader } from "../../ui/layout.tsx";
-import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, ErrorState, Notice } from "../../ui/states.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
-import { indexAfterKey, VirtualList } from "../../ui/virtual-list.tsx";
-import { sizeOf } from "../keys/data/store.ts";
-import { ChangeBadge } from "../keys/value/change-badge.tsx";
-import { ChangeTime } from "../keys/value/change-time.tsx";
-import { isBinary } from "../keys/value/formats.ts";
-import { MASK } from "../keys/value/masked.tsx";
 import { ChangeDetail } from "./change-detail.tsx";
 import { PrefixField, ViewTabs } from "./controls.tsx";
-import { type FeedItem, useFeed } from "./use-feed.ts";
+import { FeedList } from "./feed-list.tsx";
+import { filterRevisions, MAX_REVISION_CHANGES } from "./revisions.ts";
+import { useFeed } from "./use-feed.ts";
 
-const ROW_HEIGHT = 36;
 const TYPES = [
   { id: "all", title: "All" },
   { id: "put", title: "Puts" },
@@ -39,25 +31,26 @@ const STATES = {
   connecting: ["warning", "Connecting"],
   failed: ["danger", "Stopped"],
 } as const;
-const clock = new Intl.DateTimeFormat(undefined, { timeStyle: "medium", hourCycle: "h23" });
 
 export function FeedView() {
   const { prefix = "", filter = "" } = route.value.params;
   const type = TYPES.find(({ id }) => id === route.value.params["type"])?.id ?? "all";
   const [isPaused, setPaused] = useState(false);
-  const [selected, setSelected] = useState<FeedItem | null>(null);
+  const [selected, setSelected] = useState<Change | null>(null);
   const feed = useFeed(prefix, isPaused);
   const older = useAction(feed.loadOlder);
-  const items = useMemo(() => {
+  const revisions = useMemo(() => {
     const needle = filter.toLowerCase();
     const matches = (change: Change) =>
       [change.key, change.type === "put" ? change.value : undefined].some((text) =>
         text?.toLowerCase().includes(needle),
       );
-    return feed.items.filter(
-      ({ change }) => (type === "all" || change.type === type) && matches(change),
+    return filterRevisions(
+      feed.revisions,
+      (change) => (type === "all" || change.type === type) && matches(change),
     );
-  }, [feed.items, filter, type]);
+  }, [feed.revisions, filter, type]);
+  const count = revisions.reduce((sum, { changes }) => sum + changes.length, 0);
   const toggle = {
     title: isPaused ? "Resume" : "Pause",
     icon: isPaused ? Play : Pause,
@@ -99,7 +92,7 @@ export function FeedView() {
           selected={type}
           onSelect={(id) => setParams({ type: id === "all" ? undefined : id })}
         />
-        <span class="muted small">{formatCount(items.length, "change")}</span>
+        <span class="muted small">{formatCount(count, "change")}</span>
         {feed.hasOlder && (
           <Button isSmall isPending={older.isPending} onClick={() => older.run()}>
             Load older changes
@@ -115,93 +108,30 @@ export function FeedView() {
       )}
       <div class={`split feed fill-page${selected ? " has-selection" : ""}`}>
         <div class="split-list">
-          {items.length > 0 && (
-            <FeedList items={items} selected={selected} onSelect={setSelected} />
+          {count > 0 && (
+            <FeedList revisions={revisions} selected={selected} onSelect={setSelected} />
           )}
-          {items.length === 0 && (
+          {count === 0 && (
             <EmptyState
               icon={Radio}
-              title={feed.items.length > 0 ? "No change matches the filter" : "Waiting for changes"}
+              title={
+                feed.revisions.length > 0 ? "No change matches the filter" : "Waiting for changes"
+              }
             >
               Changes appear here as soon as they are committed.
             </EmptyState>
           )}
+          {feed.revisions.some(({ isPartial }) => isPartial) && (
+            <p class="feed-note muted small">
+              The list and its filter cover only {formatNumber(MAX_REVISION_CHANGES)} keys of a
+              revision. Enter a longer prefix to see the others.
+            </p>
+          )}
         </div>
         {selected && (
-          <ChangeDetail
-            change={selected.change}
-            prefix={prefix}
-            onClose={() => setSelected(null)}
-          />
+          <ChangeDetail change={selected} prefix={prefix} onClose={() => setSelected(null)} />
         )}
       </div>
     </>
   );
-}
-
-function FeedList(props: {
-  items: readonly FeedItem[];
-  selected: FeedItem | null;
-  onSelect(item: FeedItem): void;
-}) {
-  const { items, selected, onSelect } = props;
-  const index = selected ? items.indexOf(selected) : -1;
-  const onKeyDown = (event: KeyboardEvent) => {
-    const next = indexAfterKey(event.key, index, items.length);
-    if (next === undefined) return;
-    event.preventDefault();
-    onSelect(items[next]!);
-  };
-  const renderRow = (item: FeedItem) => (
-    // biome-ignore lint/a11y/useKeyWithClickEvents lint/a11y/useFocusableInteractive: the list has the focus
-    <div
-      key={item.id}
-      class="feed-row"
-      role="option"
-      aria-selected={item === selected}
-      onClick={() => onSelect(item)}
-    >
-      <span class="muted">{item.change.revision}</span>
-      <ChangeBadge change={item.change} />
-      <span class="truncate">
-        <SafeText text={item.change.key} maxLength={200} />
-      </span>
-      <span class="feed-extra truncate mono muted">
-        <SafeText text={previewOf(item.change)} maxLength={200} />
-      </span>
-      <span class="feed-extra truncate muted small">
-        {item.receivedAt && `Received ${clock.format(item.receivedAt)}`}
-        {!item.receivedAt &&
-          (item.change.time ? <ChangeTime time={item.change.time} /> : "earlier")}
-      </span>
-    </div>
-  );
-  return (
-    <>
-      <div class="feed-row feed-head" aria-hidden="true">
-        <span>Revision</span>
-        <span>Type</span>
-        <span>Key</span>
-        <span class="feed-extra">Value</span>
-        <span class="feed-extra">Time</span>
-      </div>
-      <VirtualList
-        rows={items}
-        rowHeight={ROW_HEIGHT}
-        renderRow={renderRow}
-        reveal={index < 0 ? undefined : { key: selected!.id, index }}
-        attributes={{ role: "listbox", "aria-label": "Changes", onKeyDown }}
-      />
-    </>
-  );
-}
-
-function previewOf(change: Change): string {
-  if (change.type === "delete") return "";
-  const { key } = change;
-  const value = change.value && splitHeader(key, change.value).value;
-  if (isSecret(key, value)) return MASK;
-  return value === undefined || isBinary(value)
-    ? formatBytes(sizeOf(change))
-    : value.replace(/\s+/g, " ");
 }

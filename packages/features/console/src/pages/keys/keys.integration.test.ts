@@ -181,9 +181,9 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     await fixture.api("DELETE", `leases/${lease}`);
     await fixture.put({ ...numbered("unrelated/", 600), "undo/1000": "newer" });
     const page = await fixture.open(t, "changes?prefix=undo/");
-    await shows(page, /^500 changes$/);
+    await shows(page, /^1,403 changes$/);
     await button(page, "Load older changes").click();
-    await shows(page, /^1,000 changes$/);
+    await shows(page, /^1,903 changes$/);
     await page.getByRole("tab", { name: "Recently deleted" }).click();
     await button(page, "Restore").click();
     await shows(page, "Restores 1,101 keys");
@@ -328,7 +328,7 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
 
   test("the feed misses nothing across a pause and a restart of its member", async (t) => {
     const page = await fixture.open(t, "changes?prefix=feed/");
-    const keys = () => page.locator("[role=option] > :nth-child(3)").allTextContents();
+    const keys = () => page.locator(".feed-key").allTextContents();
     await fixture.put({ "feed/1": "a", "other/1": "a" });
     await shows(page, "feed/1");
     await button(page, "Pause").click();
@@ -346,8 +346,74 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     assert.deepEqual(await keys(), ["feed/3", "feed/2", "feed/1"]);
     await page.getByRole("searchbox").fill("wanted");
     await shows(page, /^1 change$/);
-    await page.getByRole("option").click();
+    await row(page, "feed/3").click();
     await page.locator(".diff-line.added", { hasText: "wanted" }).waitFor();
+  });
+
+  test("the feed groups a bulk change by its revision, for the pointer and the keyboard", async (t) => {
+    await fixture.put({ "group/single": "a" });
+    const created = await fixture.put(numbered("group/bulk/", 100));
+    const page = await fixture.open(t, "changes?prefix=group/");
+    await shows(page, /^Live$/);
+    const body = { do: [{ put: "group/a", value: "new" }, { delete: "group/single" }] };
+    await fixture.api("POST", "txn", body);
+    await fixture.api("DELETE", "range?prefix=group/bulk/");
+    await shows(page, /^203 changes$/);
+    const rows = page.getByRole("treeitem");
+    const names = [
+      `${created + 2} delete 100 keys under group/bulk/ 1000, 1001`,
+      `${created + 1} mixed 2 keys under group/ a, single`,
+      `${created} create 100 keys under group/bulk/`,
+      `${created - 1} create group/single a`,
+    ];
+    assert.equal(await rows.count(), names.length);
+    for (const [i, name] of names.entries()) await rows.nth(i).and(row(page, name)).waitFor();
+
+    const tree = page.getByRole("tree", { name: "Changes" });
+    const press = async (key: string, expected: Parameters<Page["getByRole"]>[1]) => {
+      await tree.press(key);
+      const id = await page.getByRole("treeitem", expected).getAttribute("id");
+      await page.locator(`[aria-activedescendant="${id}"]`).waitFor();
+    };
+    await press("ArrowDown", { name: names[0]!, expanded: false });
+    await press("ArrowRight", { name: names[0]!, expanded: true });
+    await press("ArrowRight", { name: "delete group/bulk/1000", level: 2, selected: true });
+    await button(page, "Undo the deletion").waitFor();
+    await assertAccessible(page);
+    // A live change moves neither the active row nor the selection.
+    await fixture.put({ "group/live": "a" });
+    await row(page, "group/live").waitFor();
+    await press("ArrowDown", { name: "delete group/bulk/1001", selected: true });
+    await press("ArrowLeft", { name: names[0]!, expanded: true });
+    await press("ArrowLeft", { name: names[0]!, expanded: false });
+    await press("ArrowDown", { name: names[1]!, expanded: false });
+    await press("Enter", { name: names[1]!, expanded: true });
+    await row(page, names[1]!).click();
+    await page.getByRole("treeitem", { name: names[1]!, expanded: false }).waitFor();
+
+    await page.getByRole("searchbox").fill("bulk/1042");
+    await shows(page, /^2 changes$/);
+    assert.deepEqual(await page.locator(".feed-key").allTextContents(), [
+      "group/bulk/1042",
+      "group/bulk/1042",
+    ]);
+  });
+
+  test("a deletion of more keys than the feed holds does not displace other changes", async (t) => {
+    await fixture.put(numbered("huge/keys/", 5100));
+    await fixture.put({ "huge/before": "a" });
+    const page = await fixture.open(t, "changes?prefix=huge/");
+    await shows(page, /^Live$/);
+    await fixture.api("DELETE", "range?prefix=huge/keys/");
+    await fixture.put({ "huge/after": "a" });
+    const showsAll = async () => {
+      for (const name of ["huge/after", "delete 1,000+ keys", "huge/before"])
+        await row(page, name).waitFor();
+      await shows(page, "Enter a longer prefix");
+    };
+    await showsAll();
+    await page.reload();
+    await showsAll();
   });
 
   test("a restricted user sees only what they may use, and keeps a draft when the token expires", async (t) => {
