@@ -29,30 +29,28 @@ function one(
   return { title, detail, case: name, figure, ...places };
 }
 
-/** At most eight rows. Each must be understandable without the benchmark page. */
+/**
+ * At most eight rows, including one on which Kvorum loses. Each must be understandable without the
+ * benchmark page. A row is omitted until its case has been measured.
+ */
 export const readmeHighlights: readonly Highlight[] = [
   one("300 requests/s to three members", "p99 latency", "everyday load", "300/s, p99"),
-  one(
-    "300 requests/s to three members",
-    "memory of each, without page cache",
-    "everyday load",
-    "anonymous memory",
-  ),
   one("Kubernetes with 1,000 pods on one member", "CPU time", "control plane", "CPU"),
-  one("1,000 TLS clients of three members", "puts of 256 B", PUTS.case, "throughput"),
+  one(
+    "Kubernetes with 1,000 pods on one member",
+    "bytes written",
+    "control plane",
+    "bytes written",
+  ),
   one("1,000 TLS clients of three members", "reads", READS.case, "throughput"),
+  one("1,000 TLS clients of three members", "puts of 256 B", PUTS.case, "throughput"),
+  one("100 TLS clients of three members", "puts of 3 KB", MEDIUM_PUTS.case, "throughput"),
   one("The leader is killed", "time to the next write", "failover", "next acknowledged write"),
   one(
     "The leader's disk stalls for 20 s",
     "failed calls",
     "stalled disk on the leader",
     "failed calls",
-  ),
-  one(
-    "TLS storm at 5× capacity, 0.25 cores per member",
-    "clients unserved after 30 s",
-    "tls storm recovery, RSA handshakes",
-    "unserved",
   ),
 ];
 
@@ -73,7 +71,7 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     { ...MEDIUM_PUTS, detail: "cold", figure: "cold throughput" },
     { ...LARGE_PUTS, ...rate("mutual TLS, 100 clients") },
     { ...READS, ...rate("mutual TLS, 1,000 clients") },
-    { ...READS, ...P99 },
+    { ...READS, ...P99, detail: "p99 with handshakes" },
     { ...READS, detail: "p99 without handshakes", figure: "p99 without handshakes" },
   ],
   plain: [
@@ -90,7 +88,7 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     one("Isolated member", "p99 of all calls", "isolated member", "calls, p99"),
     one("Distance", "puts, 70 ms between members", "distance 70 ms between members", "puts"),
     one("Slow disk", "leader", "slow disk on the leader", "put, p50", { chart: "costs" }),
-    one("Flood", "large reads, with rate limits", "flood", "large ranges, p99", {
+    one("Flood", "large reads; needs rate limits", "flood", "large ranges, p99", {
       chart: "costs",
     }),
   ],

@@ -115,6 +115,15 @@ test("renderChart() scales bars from zero, escapes text and says if Kvorum is sl
   assert.match(svg, /2\.0× slower/);
 });
 
+test("renderChart() colors wins, ties and losses differently", () => {
+  const colors = [200, 100, 50].map((etcd) => {
+    const row = toRows(samples("a", "time", { kvorum: [100], etcd: [etcd] }))[0]!;
+    const svg = renderChart({ title: "", subtitle: "", pairs: [{ title: "", detail: "", row }] });
+    return /text-anchor="end".* fill="(.*?)"/.exec(svg)![1];
+  });
+  assert.equal(new Set(colors).size, 3);
+});
+
 test("fillRegions() rejects a page without the region", () => {
   assert.throws(() => fillRegions("page", "text", { summary: "" }), /no region "summary"/);
 });
@@ -134,9 +143,9 @@ test("the page of a full run has fewer than 1,500 words", () => {
       [...figures].flatMap((figure) => samples(name, figure, values)),
     ),
   );
-  const words = generateFiles({ ...setup, rows })
-    .get("docs/reference/benchmarks.md")!
-    .split(/\s+/).length;
+  const page = generateFiles({ ...setup, rows }).get("docs/reference/benchmarks.md")!;
+  for (const { title, detail } of shown) assert.ok(page.includes(`| ${title}: ${detail} `), title);
+  const words = page.split(/\s+/).length;
   assert.ok(words < 1500, `${words} words`);
 });
 
@@ -165,6 +174,19 @@ test("a case that is saved separately replaces its rows, and the README names it
 test("the README has at most eight rows, all from the default run", () => {
   assert.ok(readmeHighlights.length <= 8);
   for (const one of readmeHighlights) assert.ok(DEFAULT_CASES.includes(one.case), one.case);
+});
+
+test("the README shows puts of 3 KB once they are measured, and omits the row until then", () => {
+  const readmeOf = (name: string) => {
+    const rows = toRows(samples(name, "throughput", { kvorum: [123], etcd: [456] }));
+    return generateFiles({ ...setup, rows }).get("README.md")!;
+  };
+  assert.match(readmeOf("mutual TLS put 3 KB"), /puts of 3 KB +\| +123/);
+  assert.doesNotMatch(readmeOf("mutual TLS put 256 B"), /puts of 3 KB/);
+});
+
+test("the README's table has a figure on which Kvorum loses", () => {
+  assert.match(generateFiles(readResults()).get("README.md")!, /× (slower|more) \|$/m);
 });
 
 test("the pages and charts match the stored results (npm run bench -- --render)", () => {
