@@ -39,6 +39,7 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
         headers: { Authorization: `Basic ${btoa(`${ALICE.name}:${ALICE.password}`)}` },
       });
     assert.ok((await asAlice("DELETE", "range?prefix=app/")).ok);
+    assert.equal((await asAlice("DELETE", "range?from=%00")).status, 403);
     assert.equal((await asAlice("GET", "audit")).status, 403);
     assert.equal((await asAlice("GET", "doctor")).status, 403);
     while (!readFileSync(logPath, "utf8").includes("/doctor")) await sleep(20);
@@ -53,6 +54,8 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
     assert.doesNotMatch((await page.locator("main").textContent())!, /SECRET|\u202e/);
     await assertAccessible(page);
     await page.getByLabel("Only failed requests").check();
+    await rows.filter({ hasText: /alice.*all keys.*Denied/ }).waitFor();
+    await page.getByLabel("User", { exact: true }).fill("nobody");
     await page.getByText("No matching records").waitFor();
     await page.getByLabel("Key prefix").fill("");
     await page.getByLabel("User", { exact: true }).fill("alice");
