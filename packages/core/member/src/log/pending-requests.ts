@@ -18,6 +18,7 @@ interface Pending {
   readonly waiter: Waiter;
   readonly proposedMs: number;
   readonly isBindable: boolean;
+  readonly isLeaseGrant: boolean;
   /** The term in which the proposal was passed to raft, or 0 while it is queued. */
   term: number;
   /** Whether the proposal can enter the log only in `term`. */
@@ -56,13 +57,20 @@ export class PendingRequests {
   }
 
   /** @param isBindable - whether this is a client's write that is safe to apply late. */
-  add(idLow: number, waiter: Waiter, nowMs: number, isBindable = false): void {
+  add(
+    idLow: number,
+    waiter: Waiter,
+    nowMs: number,
+    isBindable = false,
+    isLeaseGrant = false,
+  ): void {
     const { size } = this.#pending;
     this.#pending.set(idLow, {
       idLow,
       waiter,
       proposedMs: nowMs,
       isBindable,
+      isLeaseGrant,
       term: 0,
       isConfined: false,
       data: null,
@@ -199,13 +207,15 @@ export class PendingRequests {
   /**
    * Marks the member's own proposals that are in flight as orphaned, because the leader was lost.
    * Clients' writes are exempt, because a late one could overwrite the client's next write.
+   * An unbound lease grant is not exempt: it overwrites nothing, and clients retry it.
    */
   markOrphaned(): void {
     this.#orphanedIds = [];
     for (const pending of this.#pending) {
       if (pending.term === 0) continue;
       pending.hasLostLeader = true;
-      if (!this.isFromClient(pending.idLow)) this.#orphanedIds.push(pending.idLow);
+      const { idLow, isLeaseGrant, isConfined } = pending;
+      if (!this.isFromClient(idLow) || (isLeaseGrant && !isConfined)) this.#orphanedIds.push(idLow);
     }
   }
 

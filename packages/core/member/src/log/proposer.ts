@@ -59,9 +59,7 @@ export class Proposer implements Proposing {
   ): void {
     const { ids } = this.#options;
     const idLow = ids.nextLow();
-    // A late alarm request could raise or clear an alarm after its cause has changed.
-    const mayBeLate = field !== RequestField.ALARM;
-    this.#add(idLow, wrapRequest(field, request, ids, idLow, caller), waiter, nowMs, mayBeLate);
+    this.#add(idLow, wrapRequest(field, request, ids, idLow, caller), waiter, nowMs, field);
   }
 
   /**
@@ -76,7 +74,7 @@ export class Proposer implements Proposing {
       encode({ prefix: ids.prefix, low }),
       waiter,
       clock.monotonicMs(),
-      true,
+      null,
       maxBytes,
     );
   }
@@ -140,7 +138,7 @@ export class Proposer implements Proposing {
     data: Uint8Array,
     waiter: Waiter,
     nowMs: number,
-    mayBeLate: boolean,
+    field: number | null,
     maxBytes = this.#options.maxRequestBytes,
   ): void {
     const { proposals, loop, metrics } = this.#options;
@@ -154,7 +152,9 @@ export class Proposer implements Proposing {
       waiter.failed(new RequestError("RequestTooLarge"));
       return;
     }
-    proposals.add(idLow, waiter, nowMs, mayBeLate && waiter.origin !== undefined);
+    // A late alarm request could raise or clear an alarm after its cause has changed.
+    const isBindable = field !== RequestField.ALARM && waiter.origin !== undefined;
+    proposals.add(idLow, waiter, nowMs, isBindable, field === RequestField.LEASE_GRANT);
     loop.propose(idLow, data);
   }
 

@@ -37,14 +37,14 @@ function setUp() {
     reject() {},
   });
   /** Proposes request `id` at the time `id`. */
-  function add(id: number, { isFromClient = true, bytes = 1 } = {}) {
+  function add(id: number, { isFromClient = true, bytes = 1, isLeaseGrant = false } = {}) {
     const waiter = {
       isWanted: true,
       origin: isFromClient ? { metadata: () => undefined, mayHaveLeft: false } : undefined,
       settled() {},
       failed: ({ code }: RequestError) => void events.push(`${id} ${code}`),
     };
-    proposals.add(id, waiter, id, isFromClient);
+    proposals.add(id, waiter, id, isFromClient, isLeaseGrant);
     inbox.add(id, new Uint8Array(bytes).fill(id, 0, 1));
     return waiter;
   }
@@ -155,6 +155,20 @@ test("a client's unbound write fails early only if this member was its leader", 
   assert.deepEqual(submit(), ["unbound 5"]);
   nextTerm();
   assert.deepEqual(submit(), ["5 TimeoutDueToLeaderFail"]);
+});
+
+test("after a lost leader, an unbound lease grant fails early, and a bound one is resubmitted", () => {
+  const { state, proposals, add, submit, nextTerm } = setUp();
+  state.mayHaveGo = true;
+  add(1, { isLeaseGrant: true });
+  submit();
+  state.mayHaveGo = false;
+  add(2, { isLeaseGrant: true });
+  submit();
+  proposals.markOrphaned();
+  nextTerm();
+  proposals.failOrphaned();
+  assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "bound 2"]);
 });
 
 test("writes beyond the limit on retained bytes are unbound, and finished ones free their share", () => {
