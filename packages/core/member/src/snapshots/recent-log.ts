@@ -1,7 +1,8 @@
 /**
  * Decides which applied entries stay in memory. A follower within `snapshotCatchUpEntries` entries
- * needs no snapshot. Those entries leave memory once they are a few seconds old and no follower is
- * known to lack them, and are then read from the WAL (wal-catch-up.ts) unless it has been purged.
+ * needs no snapshot. Those entries leave memory once they are a few seconds or megabytes old and no
+ * follower is known to lack them. They are then read from the WAL (wal-catch-up.ts) unless it has
+ * been purged.
  */
 
 import type { raftpb } from "@kvorum/proto";
@@ -11,6 +12,8 @@ import type { MemoryStorage, Progress } from "@kvorum/raft";
 const TRIM_SHARE = 0.25;
 /** An applied entry stays in memory for one to two of these intervals, which outlasts an election. */
 export const AGE_INTERVAL_MS = 3000;
+/** An interval also ends after this many bytes of WAL, because old buffers need a full garbage collection. */
+export const AGE_INTERVAL_BYTES = 2 << 20;
 
 /** A position in the log. Its term is null if the WAL has that entry. */
 export interface LogPosition {
@@ -25,6 +28,8 @@ export interface RecentLogOptions {
   readonly log: MemoryStorage;
   /** The number of applied entries to retain. It is 0 for the only member of a cluster. */
   readonly retainedCount: () => number;
+  /** The total number of bytes written to the WAL. */
+  readonly writtenBytes: () => number;
   /** Returns raft's progress for each member. The list is empty unless this member leads. */
   readonly progress: () => readonly Pick<Progress, "match">[];
 }
@@ -34,7 +39,7 @@ export class RecentLog {
   #start: LogPosition;
   #appliedIndex: number;
   /** The applied index at the start of the current interval. */
-  #aged = { index: 0, atMs: Number.NEGATIVE_INFINITY };
+  #aged = { index: 0, atMs: Number.NEGATIVE_INFINITY, atBytes: 0 };
 
   constructor(options: RecentLogOptions) {
     this.#options = options;
@@ -65,10 +70,12 @@ export class RecentLog {
   }
 
   tick(nowMs: number, confStateAt: ConfStateAt): void {
-    if (nowMs - this.#aged.atMs < AGE_INTERVAL_MS) return;
+    const { atMs, atBytes } = this.#aged;
+    const bytes = this.#options.writtenBytes();
+    if (nowMs - atMs < AGE_INTERVAL_MS && bytes - atBytes < AGE_INTERVAL_BYTES) return;
     const matches = this.#options.progress().map(({ match }) => match);
     this.#trim(Math.min(this.#aged.index, ...matches), confStateAt);
-    this.#aged = { index: this.#appliedIndex, atMs: nowMs };
+    this.#aged = { index: this.#appliedIndex, atMs: nowMs, atBytes: bytes };
   }
 
   /** Drops the entries up to `index` from memory. Returns false if that is not possible yet. */
