@@ -19,6 +19,7 @@ import { lazyDiskAddons } from "./bundle-addons.mjs";
 import { linkChunk, loaderCode, requiredExternals } from "./bundle-linker.mjs";
 import { BUNDLE_URL, commonOptions, readScript, target } from "./bundle-options.mjs";
 import { SourceTable } from "./bundle-source-table.mjs";
+import { plainProperties } from "./plain-properties.mjs";
 import { packagesFolder, root } from "./workspaces.mjs";
 
 const BUILD_PLACEHOLDER = "0".repeat(16);
@@ -85,8 +86,10 @@ function writeBundle(name, chunks, epilogue) {
   writeFileSync(`${path}.cjs`, entry);
 }
 
+const pluginsOf = { etcd: [plainProperties], "test-server": [lazyDiskAddons] };
+
 async function bundleCommand(name) {
-  const options = commonOptions(name === "test-server" ? [lazyDiskAddons] : []);
+  const options = commonOptions(pluginsOf[name] ?? []);
   const { outputFiles, metafile } = await build({
     ...options,
     plugins: [...options.plugins, requiredExternals(options.external)],

@@ -4,6 +4,7 @@
 import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { transform } from "esbuild";
+import { readSource } from "./plain-properties.mjs";
 import {
   filesBelow,
   isTestCode,
@@ -28,7 +29,7 @@ const changedAtMs = (path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs
 
 async function compileFile(source) {
   const output = outputOf(source);
-  const { code, map } = await transform(readFileSync(source, "utf8"), {
+  const { code, map } = await transform(readSource(source), {
     loader: source.endsWith(".tsx") ? "tsx" : "ts",
     target: compilerOptions.target,
     tsconfigRaw: { compilerOptions },
@@ -53,7 +54,10 @@ function removeOrphans(workspace, sources) {
 /** @throws Error that lists the syntax errors of a file. */
 export async function compile() {
   // Changed options make every output stale, and with it the bundles.
-  const optionsMs = Math.max(changedAtMs(OPTIONS_FILE), changedAtMs(new URL(import.meta.url)));
+  const scripts = ["compile.mjs", "plain-properties.mjs"].map(
+    (name) => new URL(name, import.meta.url),
+  );
+  const optionsMs = Math.max(...[OPTIONS_FILE, ...scripts].map(changedAtMs));
   const changed = workspaces.flatMap((workspace) => {
     const sources = sourcesOf(workspace);
     removeOrphans(workspace, sources);
