@@ -82,6 +82,21 @@ test("a listing of exactly 16 MiB is sent whole", async (t) => {
   assert.equal(headers["content-length"], String(text.length));
 });
 
+test("listings below 16 MiB are streamed if they would exceed the limit on unsent output", async (t) => {
+  const { etcd, open } = await startWithValues(t);
+  // Each response has 13.3 MiB, and none is read until all have started.
+  const responses = await Promise.all(Array.from({ length: 12 }, () => open("big/1?recurse")));
+  const whole = responses.filter(({ headers }) => "content-length" in headers);
+  const streams = responses.filter((response) => !whole.includes(response));
+  for (const response of streams) assertEntries(await json(response), NAMES.slice(0, 10));
+  await etcd.maintenance.compact((await etcd.put("other", "")).revision);
+  for (const response of whole) assertEntries(await json(response), NAMES.slice(0, 10));
+  assert.ok(whole.length >= 8);
+  const later = await open("big/1?recurse");
+  later.destroy();
+  assert.ok("content-length" in later.headers);
+});
+
 test("a compaction makes a stream fail, also over HTTP/1.0 and through the agent", {
   skip: skipWithout("curl"),
 }, async (t) => {

@@ -24,6 +24,11 @@ export const MAX_AGENT_BODY_BYTES = 512 << 10;
  * encoding. A larger `recurse` or `keys` response is streamed.
  */
 export const MAX_KV_LIST_BYTES = 16 << 20;
+/**
+ * Listings above this size, before encoding, are encoded one at a time, and are streamed if they do
+ * not fit in MAX_UNSENT_BYTES. Smaller ones fit even if all page slots finish together.
+ */
+export const KV_LARGE_LIST_BYTES = 2 << 20;
 /** The size of one page of a streamed listing, before encoding. */
 export const KV_PAGE_BYTES = 256 << 10;
 /** The delay before a stream retries a page that a rate limit has rejected. */

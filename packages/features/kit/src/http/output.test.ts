@@ -18,3 +18,34 @@ test("the pages of half-closed clients are built after the others", async () => 
   await Promise.all([...running, "half-closed", "first", "second"].map(build));
   assert.deepEqual(order, [...running, "first", "second", "half-closed"]);
 });
+
+test("large responses are encoded one at a time", async () => {
+  const time = new FakeTime();
+  const shared = new SharedOutputBudget({ clock: time, timers: time }, 1000);
+  const steps: string[] = [];
+  const encode = (name: string) => {
+    const { budget } = new ResponseOutput({ onGone() {} } as unknown as HttpExchange, shared);
+    return budget.withEncodingSlot(async () => {
+      steps.push(name);
+      await Promise.resolve();
+      steps.push(name);
+    });
+  };
+  await Promise.all(["a", "b"].map(encode));
+  assert.deepEqual(steps, ["a", "a", "b", "b"]);
+});
+
+test("tryHold leaves headroom for streams, and reuses released memory", () => {
+  const time = new FakeTime();
+  const MIB = 1 << 20;
+  const shared = new SharedOutputBudget({ clock: time, timers: time }, 8 * MIB);
+  const exchange = { bufferedBytes: 0, onGone() {} } as unknown as HttpExchange;
+  const open = () => new ResponseOutput(exchange, shared);
+  const huge = open();
+  assert.ok(huge.budget.tryHold(100 * MIB));
+  assert.ok(open().budget.tryHold(3 * MIB));
+  assert.ok(!open().budget.tryHold(MIB));
+  huge.release();
+  assert.ok(open().budget.tryHold(4 * MIB));
+  assert.ok(open().hold(MIB));
+});

@@ -8,6 +8,7 @@ import {
   MAX_CONCURRENT_REMOTE_REQUESTS,
   OUTPUT_STALL_MS,
   TRACKED_RESPONSE_BYTES,
+  UNSENT_HEADROOM,
 } from "../limits.ts";
 import { Slots } from "./slots.ts";
 
@@ -20,6 +21,7 @@ export class SharedOutputBudget {
   readonly remoteRequests: Slots;
   readonly forwardedCalls: Slots;
   readonly pages: Slots;
+  readonly encodings: Slots;
   readonly #maxUnsentBytes: number;
   readonly #unsent: IncompleteRequests;
   readonly #holders = new Set<ResponseOutput>();
@@ -30,6 +32,7 @@ export class SharedOutputBudget {
     this.remoteRequests = new Slots(MAX_CONCURRENT_REMOTE_REQUESTS, clock);
     this.forwardedCalls = new Slots(MAX_CONCURRENT_FORWARDED_CALLS, clock);
     this.pages = new Slots(MAX_CONCURRENT_PAGES, clock);
+    this.encodings = new Slots(1, clock);
     this.#maxUnsentBytes = maxUnsentBytes;
     this.#unsent = new IncompleteRequests(maxUnsentBytes);
   }
@@ -39,13 +42,23 @@ export class SharedOutputBudget {
    * another client may be disconnected.
    */
   reserve(output: ResponseOutput, bytes: number): void {
-    // Cap the reservation, so that a client can receive a revision that is larger than the whole
-    // budget.
-    const share = Math.min(bytes, this.#maxUnsentBytes / 2);
+    const share = this.#shareOf(bytes);
     if (this.#unsent.heldBytes + share > this.#maxUnsentBytes) this.#sweep();
     this.#holders.add(output);
     this.#unsent.book(output, share);
     this.#armSweep();
+  }
+
+  /** Whether a reservation of `bytes` would leave UNSENT_HEADROOM free. */
+  fits(bytes: number): boolean {
+    this.#sweep();
+    const maxBytes = (1 - UNSENT_HEADROOM) * this.#maxUnsentBytes;
+    return this.#unsent.heldBytes + this.#shareOf(bytes) <= maxBytes;
+  }
+
+  /** Caps a reservation, so that a client can receive a revision that is larger than the budget. */
+  #shareOf(bytes: number): number {
+    return Math.min(bytes, this.#maxUnsentBytes / 2);
   }
 
   #sweep(): void {
@@ -80,6 +93,23 @@ export class OutputBudget {
   /** Runs `build` when fewer than MAX_CONCURRENT_PAGES other pages are being built. */
   withPageSlot<Result>(build: () => Promise<Result>): Promise<Result> {
     return this.#shared.pages.run(this.#output, build);
+  }
+
+  /**
+   * Encodes large responses one at a time. Time-sliced jobs that run concurrently finish together,
+   * and their output could exceed the limit before any client can read it.
+   * @param encode - must only compute, because any wait would delay the other clients.
+   */
+  withEncodingSlot<Result>(encode: () => Promise<Result>): Promise<Result> {
+    return this.#shared.encodings.run(this.#output, encode);
+  }
+
+  /**
+   * Reserves `bytes` for a whole response, without evicting any other. Returns false if they do not
+   * fit, in which case the caller should stream the response.
+   */
+  tryHold(bytes: number): boolean {
+    return this.#shared.fits(bytes) && this.#output.hold(bytes);
   }
 
   withRemoteSlot<Result>(request: () => Promise<Result>): Promise<Result> {

@@ -8,7 +8,12 @@ import { isProblem, openView, toRequest } from "@kvorum/feature-kit";
 import { mvccpb, Reader } from "@kvorum/proto";
 import { JsonList } from "../http/json-list.ts";
 import type { ConsulRequest, JsonBody } from "../http/route.ts";
-import { KV_PAGE_BYTES, KV_PAGE_RETRY_MS, MAX_KV_LIST_BYTES } from "../limits.ts";
+import {
+  KV_LARGE_LIST_BYTES,
+  KV_PAGE_BYTES,
+  KV_PAGE_RETRY_MS,
+  MAX_KV_LIST_BYTES,
+} from "../limits.ts";
 import { decodeEntry, entryJson, nameOf } from "./entry.ts";
 import { type Listing, type Page, scanPage } from "./listing-scan.ts";
 
@@ -21,33 +26,60 @@ const undecodedRange = { ...kv.range, decode: (bytes: Uint8Array) => bytes };
 
 /** Returns null if the listing is empty. @throws Problem */
 export async function listKeys(request: ConsulRequest, listing: Listing): Promise<JsonBody | null> {
-  const { budget, calls, query } = request;
-  const list = new JsonList(query.has("pretty"));
+  const { budget, calls } = request;
   const page = await calls.host.runSliced(scanPage(calls, listing, MAX_KV_LIST_BYTES));
-  if (page.bytes > MAX_KV_LIST_BYTES) return { chunks: streamPages(request, listing, list) };
+  if (page.bytes > MAX_KV_LIST_BYTES) return { chunks: streamPages(request, listing) };
   return await budget.withPageSlot(async () => {
-    await readPage(request, page, list);
-    return page.count === 0 ? null : { json: list.finish() };
+    const addTo = await readPage(request, page);
+    if (page.count === 0) return null;
+    const encode = async (): Promise<Buffer> => {
+      calls.throwIfCanceled();
+      const list = new JsonList(request.query.has("pretty"));
+      await calls.host.runSliced(addTo(list));
+      return list.finish();
+    };
+    if (page.bytes <= KV_LARGE_LIST_BYTES) return { json: await encode() };
+    const json = await budget.withEncodingSlot(encode);
+    // Waiting for slow readers to free memory would let them block other clients.
+    return budget.tryHold(json.length) ? { json } : { chunks: streamPages(request, listing) };
   });
 }
 
 /** A stream takes no page slot, because it can wait a long time for its client or a rate limit. */
-async function* streamPages(request: ConsulRequest, listing: Listing, list: JsonList) {
-  const { calls } = request;
+async function* streamPages(request: ConsulRequest, listing: Listing) {
+  const { calls, query } = request;
+  const list = new JsonList(query.has("pretty"));
   for (let { intervals } = listing, hasBegun = false; intervals.length > 0; hasBegun = true) {
     const page = await calls.host.runSliced(
       scanPage(calls, { ...listing, intervals }, KV_PAGE_BYTES),
     );
     request.hold(PAGE_COPIES * page.bytes);
-    await readPage(request, page, list, hasBegun);
+    await addPage(request, page, { list, hasBegun });
     request.hold(-PAGE_COPIES * page.bytes);
     intervals = page.remaining;
     yield intervals.length > 0 ? list.take() : list.finish();
   }
 }
 
-/** @param hasBegun - it is too late for status 429, so a call that is rejected with it is retried. */
-async function readPage(request: ConsulRequest, page: Page, list: JsonList, hasBegun = false) {
+/** A separate function, so that a stream does not retain the protobuf while it waits for its client. */
+async function addPage(
+  request: ConsulRequest,
+  page: Page,
+  { list, hasBegun }: { list: JsonList; hasBegun: boolean },
+): Promise<void> {
+  const addTo = await readPage(request, page, hasBegun);
+  await request.calls.host.runSliced(addTo(list));
+}
+
+/**
+ * Makes the calls for a page, and returns the job that encodes it.
+ * @param hasBegun - it is too late for status 429, so a call that is rejected with it is retried.
+ */
+async function readPage(
+  request: ConsulRequest,
+  page: Page,
+  hasBegun = false,
+): Promise<(list: JsonList) => Generator<void, unknown>> {
   const { calls } = request;
   const { intervals, revision, keysOnly } = page.listing;
   const admitted = async <Result>(call: () => Promise<Result>): Promise<Result> => {
@@ -64,17 +96,24 @@ async function readPage(request: ConsulRequest, page: Page, list: JsonList, hasB
     // A Range call cannot skip folders, so it only authorizes a read of the index.
     for (const part of intervals) await admitted(() => openView(calls, [part], { stale: true }));
     await request.chargeRead(page.bytes, page.count);
-    const add = (key: string) => list.add(JSON.stringify(nameOf(Buffer.from(key, "latin1"))));
-    await calls.host.runSliced(scanPage(calls, page.listing, Infinity, add));
-    return;
+    return (list) =>
+      scanPage(calls, page.listing, Infinity, (key) =>
+        list.add(JSON.stringify(nameOf(Buffer.from(key, "latin1")))),
+      );
   }
   // The scan has bounded the size of the responses.
   const options = { isStale: true, maxResponseBytes: Infinity };
+  const responses: Uint8Array[] = [];
   for (const part of intervals) {
     const range = { ...toRequest(part), revision, keysOnly, serializable: true };
-    const response = await admitted(() => calls.call(undecodedRange, range, options));
-    await calls.host.runSliced(addEntries(response, keysOnly, list));
+    responses.push(await admitted(() => calls.call(undecodedRange, range, options)));
   }
+  return function* (list) {
+    for (const response of responses.splice(0)) {
+      yield* addEntries(response, keysOnly, list);
+      yield;
+    }
+  };
 }
 
 function* addEntries(
