@@ -4,8 +4,16 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { relative, sep } from "node:path";
-import { parseSync, Visitor } from "oxc-parser";
 import { packagesFolder } from "./workspaces.mjs";
+
+/** Null without the parser's addon, which npm does not install on Node.js 21 and 22.0 to 22.11. */
+const parser = await import("oxc-parser").catch((error) => {
+  if (!error.message.includes("native binding")) throw error;
+  console.error(
+    `kvorum: oxc-parser has no addon for Node.js ${process.version} here; this build's writes will be slightly slower`,
+  );
+  return null;
+});
 
 /**
  * The folders and files below packages/core that are rewritten. `JSON.stringify`, spreads and
@@ -53,8 +61,8 @@ export const plainProperties = {
  * @param id - the file's path, which makes the suffixes unique among files.
  */
 export function withPlainProperties(source, id) {
-  if (!/\bclass\b/.test(source)) return source;
-  const { program, errors } = parseSync(id, source);
+  if (parser === null || !/\bclass\b/.test(source)) return source;
+  const { program, errors } = parser.parseSync(id, source);
   // esbuild reports the error, with its location.
   if (errors.length > 0) return source;
   const edits = [];
@@ -72,7 +80,7 @@ export function withPlainProperties(source, id) {
     return suffix === undefined ? null : `${name}$${suffix}`;
   };
   const replace = ({ start, end }, text) => edits.push({ start, end, text });
-  new Visitor({
+  new parser.Visitor({
     ClassDeclaration: enterClass,
     ClassExpression: enterClass,
     ClassBody(node) {

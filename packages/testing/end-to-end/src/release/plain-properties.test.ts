@@ -1,6 +1,7 @@
 /** Tests the rewriting of `#private` names in scripts/plain-properties.mjs. */
 
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { test } from "node:test";
@@ -82,6 +83,19 @@ test("a brand check fails the build, and a syntax error is left to the compiler"
   assert.throws(() => withPlainProperties(check, "a.ts"), /a\.ts: "#a in" is not supported/);
   const invalid = "class A { #a = ; }";
   assert.equal(withPlainProperties(invalid, "a.ts"), invalid);
+});
+
+test("without the parser's addon, the build warns and keeps the private names", () => {
+  const source = "class A { #a = 1; }";
+  const program = `const { withPlainProperties } = await import("./scripts/plain-properties.mjs");
+    process.stdout.write(withPlainProperties("${source}", "a.ts"));`;
+  const { stdout, stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", program], {
+    cwd: repositoryRoot,
+    env: { NAPI_RS_NATIVE_LIBRARY_PATH: join(repositoryRoot, "missing.node") },
+    encoding: "utf8",
+  });
+  assert.equal(stdout, source, stderr);
+  assert.match(stderr, /^kvorum: oxc-parser has no addon/m);
 });
 
 test("classes with secrets and those of the public API keep their private names", () => {
