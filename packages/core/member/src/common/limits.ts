@@ -61,6 +61,12 @@ export const MAX_FORWARDED_BYTES = 64 << 20;
 /** How long a forwarded proposal may stay queued, in milliseconds. */
 export const FORWARDED_WAIT_MS = 5000;
 
+/**
+ * A half-closed caller's write is resubmitted only up to this age. After that, the client may have
+ * timed out, disconnected and sent a newer write.
+ */
+export const HALF_CLOSED_RESUBMIT_MS = 500;
+
 /** After this many missed heartbeats, a follower holds its proposals until a leader contacts it. */
 export const MAX_MISSED_HEARTBEATS = 3;
 

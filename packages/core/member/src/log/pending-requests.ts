@@ -11,7 +11,7 @@ import { assert, SequenceMap } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { Counter } from "@kvorum/telemetry";
 import type { RedirectFilter, Waiter } from "../common/interfaces.ts";
-import { MAX_RETAINED_BYTES } from "../common/limits.ts";
+import { HALF_CLOSED_RESUBMIT_MS, MAX_RETAINED_BYTES } from "../common/limits.ts";
 
 interface Pending {
   readonly idLow: number;
@@ -176,14 +176,15 @@ export class PendingRequests {
    * Call when an entry or snapshot of `term` is applied, after which no entry of an earlier term can
    * follow. Returns the writes to queue again, in order, and the IDs of the proposals to fail.
    */
-  collectLost(term: number): { writes: LostWrite[]; failedIds: number[] } {
+  collectLost(term: number, nowMs: number): { writes: LostWrite[]; failedIds: number[] } {
     const writes: LostWrite[] = [];
     const failedIds: number[] = [];
     for (const pending of this.#pending) {
       if (!pending.isConfined || pending.term >= term) continue;
       const { idLow, data, waiter } = pending;
-      // A transfer is too short for a client to time out, so a half-close then implies no disconnect.
-      const mayHaveLeft = pending.hasLostLeader && waiter.origin?.mayHaveLeft === true;
+      // A half-close looks like a disconnect, which is likely only if the client may have timed out.
+      const isLate = pending.hasLostLeader || nowMs - pending.proposedMs > HALF_CLOSED_RESUBMIT_MS;
+      const mayHaveLeft = isLate && waiter.origin?.mayHaveLeft === true;
       if (data === null || waiter.isWanted === false || mayHaveLeft) {
         failedIds.push(idLow);
         continue;

@@ -156,7 +156,7 @@ export class RaftInbox {
    * terms again, and fails the lost proposals that cannot be resubmitted.
    */
   requeueLost(term: number): void {
-    const { writes, failedIds } = this.#proposals.collectLost(term);
+    const { writes, failedIds } = this.#proposals.collectLost(term, this.#clock.monotonicMs());
     this.#ids = writes.map(({ idLow }) => idLow).concat(this.#ids);
     this.#entries = writes.map(({ data }) => data).concat(this.#entries);
     for (const { data } of writes) this.#entriesBytes += data.length;

@@ -5,7 +5,11 @@ import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import { RequestError } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
-import { MAX_PROPOSAL_MESSAGES, MAX_RETAINED_BYTES } from "../common/limits.ts";
+import {
+  HALF_CLOSED_RESUBMIT_MS,
+  MAX_PROPOSAL_MESSAGES,
+  MAX_RETAINED_BYTES,
+} from "../common/limits.ts";
 import { PendingRequests } from "./pending-requests.ts";
 import { RaftInbox } from "./raft-inbox.ts";
 
@@ -26,10 +30,11 @@ function setUp() {
     },
   };
   const proposals = new PendingRequests(0);
+  const clock = new FakeTime();
   const inbox = new RaftInbox({
     node: node as unknown as RawNode,
     proposals,
-    clock: new FakeTime(),
+    clock,
     mayChange: () => true,
     mayHaveGo: () => state.mayHaveGo,
     isBehind: () => state.isBehind,
@@ -54,7 +59,7 @@ function setUp() {
     return events.splice(0);
   }
   const nextTerm = () => inbox.requeueLost(++node.term);
-  return { state, node, proposals, inbox, add, submit, nextTerm };
+  return { state, clock, node, proposals, inbox, add, submit, nextTerm };
 }
 
 test("lost writes are submitted again once per term and in order, unlike other proposals", () => {
@@ -92,6 +97,16 @@ test("after a leadership transfer, a half-closed caller's write is submitted aga
   halfClosed.origin!.mayHaveLeft = true;
   nextTerm();
   assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "bound 2"]);
+});
+
+test("a leadership transfer does not resubmit the write of a client that may have timed out", () => {
+  const { clock, add, submit, nextTerm } = setUp();
+  const [old, , recent] = [add(1), add(2), add(3)];
+  submit();
+  old.origin!.mayHaveLeft = recent.origin!.mayHaveLeft = true;
+  clock.advance(HALF_CLOSED_RESUBMIT_MS + 3);
+  nextTerm();
+  assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "bound 2 3"]);
 });
 
 test("a requeued write is not redirected or rejected, and keeps its timeout", () => {
