@@ -56,3 +56,25 @@ test("a long event is rendered incrementally and fully written before the next e
     "short",
   ]);
 });
+
+test("an interrupted HTTP/1.0 watch is completed only if its client has read its events", () => {
+  const log: string[] = [];
+  for (const bufferedBytes of [0, 1]) {
+    const exchange = {
+      isHttp10: true,
+      bufferedBytes,
+      header: () => undefined,
+      end: () => log.push("end"),
+      destroy: () => log.push("destroy"),
+    } as Partial<HttpExchange> as HttpExchange;
+    new WatchResponse(exchange, {
+      path: "/1/a",
+      isRecursive: false,
+      isStream: true,
+      queue: new WorkQueue<Delivery>(new Scheduler(new ManualLoop(), 0), "events", () => false),
+      ended: () => {},
+      render: () => [],
+    }).end();
+  }
+  assert.deepEqual(log, ["end", "destroy"]);
+});

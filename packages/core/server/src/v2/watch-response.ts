@@ -106,11 +106,13 @@ export class WatchResponse implements KeyspaceWatch {
    *
    * A proxy is often its client's only endpoint. etcd's Go client then exits after a connection
    * error, but retries after an empty response, which is also what etcd's proxy sends. By default,
-   * nginx adds no `X-Forwarded-For`, but uses HTTP/1.0.
+   * nginx adds no `X-Forwarded-For`, but uses HTTP/1.0. An HTTP/1.0 client that is not reading is
+   * disconnected, because it would delay a shutdown.
    */
   end(): void {
     const exchange = this.#exchange;
-    if (exchange.header("x-forwarded-for") !== undefined || exchange.isHttp10) this.#complete();
+    const isDrainedHttp10 = exchange.isHttp10 && exchange.bufferedBytes === 0;
+    if (exchange.header("x-forwarded-for") !== undefined || isDrainedHttp10) this.#complete();
     else if (this.#stop()) exchange.destroy();
   }
 
