@@ -9,6 +9,8 @@ for (const [text, value] of [
   ["A='a' \"b\"c", "abc"],
   ['export A="a";', "a"],
   ['A="a"; export A', "a"],
+  ['A="a"&&true', "a"],
+  ['A="a"||true', "a"],
   ['A="" ; comment', ""],
   ['export A="a" \\', "a"],
   ["A='a' exec etcd", "a"],
@@ -39,6 +41,11 @@ test("an unclosed quote is ignored if it cannot affect a variable with the prefi
   assert.deepEqual(parseEnvironmentFile('P_A=a\nB="b\nC=c\n', "P_"), { P_A: "a" });
   assert.throws(() => parseEnvironmentFile('B="b\nP_A=a\n', "P_"), /B has no closing quote/);
   assert.throws(() => parseEnvironmentFile('P_A="a\n', "P_"), /P_A has no closing quote/);
+});
+
+test("a continued line that assigns a variable with the prefix is not part of the previous value", () => {
+  const text = "A=a \\\n  P_B=b \\\nP_C=c=1, \\\nd=2\n";
+  assert.deepEqual(parseEnvironmentFile(text, "P_"), { A: "a", P_B: "b", P_C: "c=1, d=2" });
 });
 
 for (const seed of testSeeds("3")) {
