@@ -10,7 +10,7 @@ import type { MemoryStorage, Progress } from "@kvorum/raft";
 
 /** The log is trimmed once it exceeds the number of entries to retain by this fraction. */
 const TRIM_SHARE = 0.25;
-/** An applied entry stays in memory for one to two of these intervals, which outlasts an election. */
+/** Under a light load, an applied entry stays in memory for one to two of these intervals. */
 export const AGE_INTERVAL_MS = 3000;
 /** An interval also ends after this many bytes of WAL, because old buffers need a full garbage collection. */
 export const AGE_INTERVAL_BYTES = 2 << 20;
