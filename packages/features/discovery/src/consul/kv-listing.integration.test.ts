@@ -170,6 +170,26 @@ test("a rate limit slows a stream instead of failing it", async (t) => {
   for (const body of await bodies) assertEntries(body);
 });
 
+test("a rate limit does not reject a listing that it admitted before the listing became a stream", async (t) => {
+  const file = temporaryFile(t, "limits.yml", "mode: enforce");
+  const { open, output, url } = await startWithValues(t, [`--limits-file=${file}`]);
+  // These leave no memory for another whole response.
+  const stalled = await Promise.all(Array.from({ length: 8 }, () => open("big/1?recurse")));
+  writeFileSync(
+    file,
+    "{mode: enforce, callers: [{address: 127.0.0.1, read-bytes-per-second: 64KiB}]}",
+  );
+  await until(() => output.join("").includes("reloaded the limits"));
+  const opening = open("big/1?recurse");
+  await until(async () => (await usageAt(url)).exceeded > 0);
+  writeFileSync(file, "mode: enforce");
+  const response = await opening;
+  for (const other of stalled) other.destroy();
+  assert.equal(response.statusCode, 200);
+  assert.ok(!("content-length" in response.headers));
+  assertEntries(await json(response), NAMES.slice(0, 10));
+});
+
 test("folders count toward the rate limits, also in a blocking query", async (t) => {
   const file = temporaryFile(t, "limits.yml", "mode: enforce");
   const { etcd, ok, url } = await startWithConsul(t, [`--limits-file=${file}`]);

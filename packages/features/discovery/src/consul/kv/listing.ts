@@ -40,21 +40,22 @@ export async function listKeys(request: ConsulRequest, listing: Listing): Promis
     };
     if (page.bytes <= KV_LARGE_LIST_BYTES) return { json: await encode() };
     const json = await budget.withEncodingSlot(encode);
+    if (budget.tryHold(json.length)) return { json };
     // Waiting for slow readers to free memory would let them block other clients.
-    return budget.tryHold(json.length) ? { json } : { chunks: streamPages(request, listing) };
+    return { chunks: streamPages(request, listing, { isAdmitted: true }) };
   });
 }
 
 /** A stream takes no page slot, because it can wait a long time for its client or a rate limit. */
-async function* streamPages(request: ConsulRequest, listing: Listing) {
+async function* streamPages(request: ConsulRequest, listing: Listing, { isAdmitted = false } = {}) {
   const { calls, query } = request;
   const list = new JsonList(query.has("pretty"));
-  for (let { intervals } = listing, hasBegun = false; intervals.length > 0; hasBegun = true) {
+  for (let { intervals } = listing; intervals.length > 0; isAdmitted = true) {
     const page = await calls.host.runSliced(
       scanPage(calls, { ...listing, intervals }, KV_PAGE_BYTES),
     );
     request.hold(PAGE_COPIES * page.bytes);
-    await addPage(request, page, { list, hasBegun });
+    await addPage(request, page, { list, isAdmitted });
     request.hold(-PAGE_COPIES * page.bytes);
     intervals = page.remaining;
     yield intervals.length > 0 ? list.take() : list.finish();
@@ -65,20 +66,20 @@ async function* streamPages(request: ConsulRequest, listing: Listing) {
 async function addPage(
   request: ConsulRequest,
   page: Page,
-  { list, hasBegun }: { list: JsonList; hasBegun: boolean },
+  { list, isAdmitted }: { list: JsonList; isAdmitted: boolean },
 ): Promise<void> {
-  const addTo = await readPage(request, page, hasBegun);
+  const addTo = await readPage(request, page, isAdmitted);
   await request.calls.host.runSliced(addTo(list));
 }
 
 /**
  * Makes the calls for a page, and returns the job that encodes it.
- * @param hasBegun - it is too late for status 429, so a call that is rejected with it is retried.
+ * @param isAdmitted - an earlier call of this request passed the rate limits, so status 429 is retried.
  */
 async function readPage(
   request: ConsulRequest,
   page: Page,
-  hasBegun = false,
+  isAdmitted = false,
 ): Promise<(list: JsonList) => Generator<void, unknown>> {
   const { calls } = request;
   const { intervals, revision, keysOnly } = page.listing;
@@ -87,7 +88,7 @@ async function readPage(
       try {
         return await call();
       } catch (error) {
-        if (!hasBegun || !isProblem(error, "TooManyRequests")) throw error;
+        if (!isAdmitted || !isProblem(error, "TooManyRequests")) throw error;
       }
       await pause(KV_PAGE_RETRY_MS, calls.signal, calls.host.timers);
     }
