@@ -11,9 +11,9 @@ const QUOTED = /[ \t]*(?:'([^']*)'|"((?:[^"\\]|\\.)*)")/sy;
 const OPEN_QUOTE = /[ \t]*["']/y;
 /** After a closing quote, as in `A="a"; export A` or `export A="a" B="b"`. */
 const END_OF_SHELL_WORD = /[ \t;&|]/y;
-const UNQUOTED_WORD = /([ \t]*)((?:[^ \t\n\\]|\\.)+)/sy;
-/** In a shell script, as in `GOGC=50 \` before a line with `ETCD_NAME=a`. */
-const CONTINUED_ASSIGNMENT = /^[ \t]+\\\n[ \t]*(?:export[ \t]+)?(\w+)=/;
+const UNQUOTED_WORD = /([ \t]*)(\\\n|(?:[^ \t\n\\]|\\[^\n])+)/y;
+/** In a shell script, as in `GOGC=50 \` or `GOGC=50;\` before a line with `ETCD_NAME=a`. */
+const CONTINUED_ASSIGNMENT = /(?:[ \t]+|(?<=[;&]))\\\n[ \t]*(?:export[ \t]+)?(\w+)=/y;
 const REST_OF_LINE = /[^\n]*\n?/y;
 
 /** @throws ValueError if an unclosed quote affects a variable whose name starts with `prefix`. */
@@ -47,7 +47,8 @@ export function parseEnvironmentFile(content: string, prefix = ""): Record<strin
     let unquoted = "";
     for (let part = read(UNQUOTED_WORD); part !== null; part = read(UNQUOTED_WORD)) {
       const isComment = part[1] !== "" && part[2]!.startsWith("#");
-      const nextName = CONTINUED_ASSIGNMENT.exec(text.slice(part.index))?.[1];
+      CONTINUED_ASSIGNMENT.lastIndex = part.index;
+      const nextName = CONTINUED_ASSIGNMENT.exec(text)?.[1];
       if (isComment || nextName?.startsWith(prefix)) {
         // A backslash does not continue a comment, or hide a variable with the prefix.
         position = part.index;
