@@ -6,8 +6,6 @@ export const API_PREFIX = "/api/v1";
  * Maximum number of pages that are built concurrently. Further requests wait, which bounds memory.
  */
 export const MAX_CONCURRENT_PAGES = 16;
-/** The fraction of the limit on unsent output that `tryHold` leaves for streams and small responses. */
-export const UNSENT_HEADROOM = 1 / 8;
 /** The largest response of a transaction or another single call. Larger reads must use pages. */
 export const MAX_CALL_RESPONSE_BYTES = 16 << 20;
 /** A response may also hold this many of the largest values: a new and a previous one, plus metadata. */

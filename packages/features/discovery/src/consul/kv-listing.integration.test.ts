@@ -85,13 +85,13 @@ test("a listing of exactly 16 MiB is sent whole", async (t) => {
 test("listings below 16 MiB are streamed if they would exceed the limit on unsent output", async (t) => {
   const { etcd, open } = await startWithValues(t);
   // Each response has 13.3 MiB, and none is read until all have started.
-  const responses = await Promise.all(Array.from({ length: 12 }, () => open("big/1?recurse")));
+  const responses = await Promise.all(Array.from({ length: 11 }, () => open("big/1?recurse")));
   const whole = responses.filter(({ headers }) => "content-length" in headers);
   const streams = responses.filter((response) => !whole.includes(response));
   for (const response of streams) assertEntries(await json(response), NAMES.slice(0, 10));
   await etcd.maintenance.compact((await etcd.put("other", "")).revision);
   for (const response of whole) assertEntries(await json(response), NAMES.slice(0, 10));
-  assert.ok(whole.length >= 8);
+  assert.ok(whole.length >= 9);
   const later = await open("big/1?recurse");
   later.destroy();
   assert.ok("content-length" in later.headers);
@@ -174,7 +174,7 @@ test("a rate limit does not reject a listing that it admitted before the listing
   const file = temporaryFile(t, "limits.yml", "mode: enforce");
   const { open, output, url } = await startWithValues(t, [`--limits-file=${file}`]);
   // These leave no memory for another whole response.
-  const stalled = await Promise.all(Array.from({ length: 8 }, () => open("big/1?recurse")));
+  const stalled = await Promise.all(Array.from({ length: 9 }, () => open("big/1?recurse")));
   writeFileSync(
     file,
     "{mode: enforce, callers: [{address: 127.0.0.1, read-bytes-per-second: 64KiB}]}",

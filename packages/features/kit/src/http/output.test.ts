@@ -35,7 +35,7 @@ test("large responses are encoded one at a time", async () => {
   assert.deepEqual(steps, ["a", "a", "b", "b"]);
 });
 
-test("tryHold leaves headroom for streams, and reuses released memory", () => {
+test("tryHold fills the limit without exceeding it, and reuses released memory", () => {
   const time = new FakeTime();
   const MIB = 1 << 20;
   const shared = new SharedOutputBudget({ clock: time, timers: time }, 8 * MIB);
@@ -43,9 +43,8 @@ test("tryHold leaves headroom for streams, and reuses released memory", () => {
   const open = () => new ResponseOutput(exchange, shared);
   const huge = open();
   assert.ok(huge.budget.tryHold(100 * MIB));
-  assert.ok(open().budget.tryHold(3 * MIB));
+  assert.ok(open().budget.tryHold(4 * MIB));
   assert.ok(!open().budget.tryHold(MIB));
   huge.release();
   assert.ok(open().budget.tryHold(4 * MIB));
-  assert.ok(open().hold(MIB));
 });

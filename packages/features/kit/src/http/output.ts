@@ -8,7 +8,6 @@ import {
   MAX_CONCURRENT_REMOTE_REQUESTS,
   OUTPUT_STALL_MS,
   TRACKED_RESPONSE_BYTES,
-  UNSENT_HEADROOM,
 } from "../limits.ts";
 import { Slots } from "./slots.ts";
 
@@ -49,11 +48,10 @@ export class SharedOutputBudget {
     this.#armSweep();
   }
 
-  /** Whether a reservation of `bytes` would leave UNSENT_HEADROOM free. */
+  /** Whether a reservation of `bytes` would evict no response. */
   fits(bytes: number): boolean {
     this.#sweep();
-    const maxBytes = (1 - UNSENT_HEADROOM) * this.#maxUnsentBytes;
-    return this.#unsent.heldBytes + this.#shareOf(bytes) <= maxBytes;
+    return this.#unsent.heldBytes + this.#shareOf(bytes) <= this.#maxUnsentBytes;
   }
 
   /** Caps a reservation, so that a client can receive a revision that is larger than the budget. */
