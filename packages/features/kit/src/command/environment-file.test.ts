@@ -46,7 +46,7 @@ test("an unclosed quote is ignored if it cannot affect a variable with the prefi
 test("a continued line that assigns a variable with the prefix is not part of the previous value", () => {
   const text = "A=a \\\n  P_B=b \\\nP_C=c=1, \\\nd=2\n";
   assert.deepEqual(parseEnvironmentFile(text, "P_"), { A: "a", P_B: "b", P_C: "c=1, d=2" });
-  for (const end of [" && ", " &&", "; ", ";"])
+  for (const end of [" && ", " ||", ";", ";\\\n"])
     assert.equal(parseEnvironmentFile(`export A=a${end}\\\nexport P_B=b\n`, "P_")["P_B"], "b");
 });
 

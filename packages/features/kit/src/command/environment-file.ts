@@ -13,7 +13,7 @@ const OPEN_QUOTE = /[ \t]*["']/y;
 const END_OF_SHELL_WORD = /[ \t;&|]/y;
 const UNQUOTED_WORD = /([ \t]*)(\\\n|(?:[^ \t\n\\]|\\[^\n])+)/y;
 /** In a shell script, as in `GOGC=50 \` or `GOGC=50;\` before a line with `ETCD_NAME=a`. */
-const CONTINUED_ASSIGNMENT = /(?:[ \t]+|(?<=[;&]))\\\n[ \t]*(?:export[ \t]+)?(\w+)=/y;
+const CONTINUED_ASSIGNMENT = /[ \t]*\\\n[ \t]*(?:export[ \t]+)?(\w+)=/y;
 const REST_OF_LINE = /[^\n]*\n?/y;
 
 /** @throws ValueError if an unclosed quote affects a variable whose name starts with `prefix`. */
