@@ -118,6 +118,23 @@ test("a time selects the right state after the clock was briefly a day ahead", a
   assert.match(await warningAt(sketch, sketch.timeMs - 1), /^8: .* more than once/);
 });
 
+test("a time before a snapshot is uncertain if the marks of the snapshot's last entries were lost", async () => {
+  for (const [clockEpoch, expected] of [
+    [1, /^6: null/],
+    [0, /^6: .* cannot show/],
+  ] as const) {
+    const sketch = new SketchedArchive();
+    sketch.startChain();
+    sketch.segment(1, 1);
+    sketch.write(1, 2);
+    const beforeSnapshotMs = sketch.timeMs - HOUR_MS;
+    sketch.full();
+    sketch.clockEpoch = clockEpoch;
+    sketch.segment(1, 1);
+    assert.match(await warningAt(sketch, beforeSnapshotMs), expected);
+  }
+});
+
 test("a time that the clock passed twice is rejected with both candidates", async () => {
   const sketch = new SketchedArchive();
   sketch.startChain();

@@ -114,6 +114,8 @@ async function momentsOf(archive: Archive, chain: UsableChain, first: number, la
     moments.push({ index, revision, timeMs: isSkew ? previousMs : timeMs, clockEpoch });
   };
   const gaps = gapsOf(chain);
+  /** The first mark past the snapshot that ends the range. */
+  let following: Point | undefined;
   for (const [offset, full] of chain.fulls.slice(first, last + 1).entries()) {
     // The marks are more reliable than the time of a snapshot, which another member may have taken.
     if (offset === 0 || moments.at(-1)!.gap !== undefined) add(full);
@@ -124,14 +126,16 @@ async function momentsOf(archive: Archive, chain: UsableChain, first: number, la
       (segment) =>
         segment.last > full.index && segment.first <= Math.min(limit, gap?.first ?? limit),
     );
+    following = undefined;
     for await (const header of readAhead(segments, ({ name }) => archive.header(name))) {
       if (header instanceof ObjectError) {
         problem = header.message;
         break;
       }
       for (const [index, revision, timeMs, clockEpoch] of header.marks) {
-        if (index > moments.at(-1)!.index && index <= limit)
-          add({ index, revision, timeMs, clockEpoch });
+        const mark = { index, revision, timeMs, clockEpoch };
+        if (index > limit) following ??= mark;
+        else if (index > moments.at(-1)!.index) add(mark);
       }
     }
     if (problem !== undefined) moments.at(-1)!.gap = problem;
@@ -139,6 +143,9 @@ async function momentsOf(archive: Archive, chain: UsableChain, first: number, la
   const newest = moments.at(-1)!;
   const closing =
     chain.fulls[last + 1] ?? (newest.gap === undefined ? lastConfirmed(chain) : newest);
-  if (closing.index > newest.index || closing.timeMs > newest.timeMs) add(closing);
+  // A snapshot can be much later than its last entry, so only a mark shows that the period was observed.
+  if (closing.index > newest.index)
+    add({ ...closing, clockEpoch: (following ?? closing).clockEpoch });
+  else if (closing.timeMs > newest.timeMs) add(closing);
   return moments;
 }
