@@ -50,6 +50,18 @@ async function serve(
   return local(port!);
 }
 
+/** Resolves when a plain API watch is established, with the text of the whole stream. */
+async function startEventStream(url: string): Promise<{ text: Promise<string> }> {
+  const { body } = await request(url);
+  let received = "";
+  const text = (async () => {
+    for await (const chunk of body!) received += Buffer.from(chunk).toString();
+    return received;
+  })();
+  await until(() => received.includes("event: ready"), { limitMs: HANG_LIMIT_MS, what: url });
+  return { text };
+}
+
 async function register(consulUrl: string, Address: string): Promise<void> {
   const body = JSON.stringify({
     Node: "n2",
@@ -222,8 +234,8 @@ for (const fault of ["cut off", "frozen"] as const) {
         : Promise.all([
             request(victimConsul + query),
             request(`${plain}/locks/l?wait=300s`, { method: "POST" }),
-            request(`${plain}/watch?prefix=a`),
-            request(`${victim.clientUrl}/v2/keys/a?wait=true`),
+            await startEventStream(`${plain}/watch?prefix=a`),
+            await request(`${victim.clientUrl}/v2/keys/a?wait=true`),
           ]);
     await pause(500);
 
@@ -243,7 +255,7 @@ for (const fault of ["cut off", "frozen"] as const) {
     const [blocking, lock, events, v2] = await direct;
     assert.equal(await blocking.text(), "No cluster leader");
     assert.equal(lock.status, 504);
-    assert.match(await events.text(), /event: problem\n.*NoLeader/);
+    assert.match(await events.text, /event: problem\n.*NoLeader/);
     await assert.rejects(v2.text(), /terminated/);
     assert.equal((await request(`${victim.clientUrl}/v2/keys/a?wait=true`)).status, 500);
     const metrics = await (await request(`${victim.clientUrl}/metrics`)).text();
