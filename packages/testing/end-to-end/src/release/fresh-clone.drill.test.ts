@@ -14,6 +14,8 @@ const FAKE_NPM = `#!/bin/sh
 [ "$1" = ci ] && exit ${INSTALL_EXIT_CODE}
 exit 1
 `;
+/** Without its required arguments, a script prints its usage and installs nothing. */
+const ARGUMENTS: Record<string, string> = { mutate: "packages/core/base/src/scheduler.ts" };
 
 test("every npm script reaches npm ci in a checkout without node_modules", (t) => {
   const directory = TemporaryDirectory.create({ name: "fresh-clone" });
@@ -30,7 +32,7 @@ test("every npm script reaches npm ci in a checkout without node_modules", (t) =
   );
   const { scripts } = JSON.parse(readFileSync(join(clone, "package.json"), "utf8"));
   for (const [name, command] of Object.entries<string>(scripts)) {
-    const { status, stderr } = spawnSync("sh", ["-c", command], {
+    const { status, stderr } = spawnSync("sh", ["-c", `${command} ${ARGUMENTS[name] ?? ""}`], {
       cwd: clone,
       env: { PATH },
       encoding: "utf8",
