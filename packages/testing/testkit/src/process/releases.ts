@@ -15,7 +15,7 @@ export interface Release {
   readonly commit: string;
 }
 
-export const LAST_RELEASE: Release = { version: "0.9.0", commit: "65279bb6" };
+export const LAST_RELEASE: Release = { version: "0.10.0", commit: "502e84fb" };
 
 /** Oldest first. After a release, move the value of LAST_RELEASE here and replace it. */
 export const RELEASES: readonly Release[] = [
@@ -28,6 +28,7 @@ export const RELEASES: readonly Release[] = [
   { version: "0.6.0", commit: "5c16159e" },
   { version: "0.7.0", commit: "cc88e13e" },
   { version: "0.8.0", commit: "f9cac31b" },
+  { version: "0.9.0", commit: "65279bb6" },
   LAST_RELEASE,
 ];
 
