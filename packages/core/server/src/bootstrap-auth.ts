@@ -4,7 +4,7 @@
  */
 
 import { readFileSync } from "node:fs";
-import { decodeTextFile, type Timers } from "@kvorum/base";
+import { decodeTextFile, MEMBER_REQUESTER, type Timers } from "@kvorum/base";
 import type { GrpcRoutes } from "@kvorum/http2";
 import { errorTable, GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
 import type { Logger } from "@kvorum/telemetry";
@@ -80,6 +80,7 @@ export async function enableAuthAtBootstrap(
   member.callers.assign(peer, "system");
   const call = (method: string, request: Uint8Array): Promise<Uint8Array> =>
     new LocalCall(routes.find(`/etcdserverpb.Auth/${method}`)!, {
+      requester: MEMBER_REQUESTER,
       peer,
       metadata: () => undefined,
     }).unary(request);

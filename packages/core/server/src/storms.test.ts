@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { GRPC_REQUESTER } from "@kvorum/base";
 import { FakeTime, testSeeds, unservedAfterStorm } from "@kvorum/base/testing";
 import { MAX_CONCURRENT_PASSWORDS, MAX_WAITING_PASSWORD_BYTES } from "./auth/limits.ts";
 import { Passwords } from "./auth/passwords.ts";
@@ -44,11 +45,14 @@ for (const seed of testSeeds("3")) {
       const passwords = new Passwords({ hash: async () => "", verify }, loop);
       const unserved = await unservedAfterStorm({ time, seed, costMs: COST_MS }, (attempt) => {
         const hash = users === "one user" ? "hash" : `hash ${attempt.client}`;
-        const httpCall = { isOpen: true, mayHaveLeft: false };
+        const httpCall = { isOpen: true, requester: { via: "http" as const, mayHaveLeft: false } };
         attempt.onTimeout = () => {
-          httpCall.mayHaveLeft = true;
+          httpCall.requester.mayHaveLeft = true;
         };
-        const call = users === "HTTP/1.1 clients" ? httpCall : attempt;
+        const call =
+          users === "HTTP/1.1 clients"
+            ? httpCall
+            : Object.assign(attempt, { requester: GRPC_REQUESTER });
         void passwords.verify("pw", hash, call).then((isRight) => isRight && attempt.respond());
       });
       assert.equal(unserved, 0);
@@ -63,10 +67,13 @@ test("a full password queue rejects a half-closed caller instead of a new one", 
     { hash, verify: async () => true },
     { clock: time, timers: time },
   );
-  for (let i = 0; i < MAX_CONCURRENT_PASSWORDS; i++) void passwords.hash("", { isOpen: true });
+  for (let i = 0; i < MAX_CONCURRENT_PASSWORDS; i++)
+    void passwords.hash("", { isOpen: true, requester: GRPC_REQUESTER });
   const heldBytes = MAX_WAITING_PASSWORD_BYTES / 2;
   const results = [false, true, false, false].map((mayHaveLeft) =>
-    passwords.hash("", { isOpen: true, mayHaveLeft, heldBytes }).catch(({ code }) => code),
+    passwords
+      .hash("", { isOpen: true, requester: { via: "http", mayHaveLeft }, heldBytes })
+      .catch(({ code }) => code),
   );
   await time.advanceSettled(10 * COST_MS);
   assert.deepEqual(await Promise.all(results), [

@@ -3,7 +3,7 @@
  * the same interfaces, so handlers are independent of the transport.
  */
 
-import { assert } from "@kvorum/base";
+import { assert, type Requester } from "@kvorum/base";
 import { GRPC_STATUS_COUNT, GrpcStatus, quoted } from "./status.ts";
 
 /** Call properties available to every handler. */
@@ -38,8 +38,7 @@ export interface CallContext {
    * so from then on it treats both as a cancellation.
    */
   markDeferred?(): void;
-  /** Whether an HTTP/1 client has half-closed or disconnected. Queues serve other callers first. */
-  readonly mayHaveLeft?: boolean | undefined;
+  readonly requester: Requester;
   /** If true, the request must not start, but the caller needs the result if it has already started. */
   readonly isAbandoned?: boolean;
 }

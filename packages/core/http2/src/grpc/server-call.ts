@@ -7,7 +7,14 @@
  * `onCancel`. Otherwise, a canceled call holds its slot for `canceledHandlerHoldMs`.
  */
 
-import { assert, concatBytes, EMPTY_BYTES, messageOf } from "@kvorum/base";
+import {
+  assert,
+  concatBytes,
+  EMPTY_BYTES,
+  GRPC_REQUESTER,
+  messageOf,
+  type Requester,
+} from "@kvorum/base";
 import { SlabCopier } from "../core/byte-copy.ts";
 import type { HeaderList } from "../core/hpack-decoder.ts";
 import { MAX_NOTED_REQUEST_BYTES } from "../core/limits.ts";
@@ -110,6 +117,10 @@ export class ServerCall
 
   get deadlineMs(): number | null {
     return this.head.timeoutMs;
+  }
+
+  get requester(): Requester {
+    return GRPC_REQUESTER;
   }
 
   get peer(): Peer {

@@ -4,6 +4,7 @@
  * happen on the member's single thread, outside apply.
  */
 
+import type { Requester } from "@kvorum/base";
 import type { PeerLease, RenewalBatch } from "@kvorum/peer";
 import type { etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
 import type {
@@ -21,8 +22,7 @@ export interface RequestOrigin {
   metadata(name: string): string | undefined;
   /** Called, possibly repeatedly, while the request is held. See `CallContext.markDeferred`. */
   markDeferred?(): void;
-  /** See `CallContext.mayHaveLeft`. */
-  readonly mayHaveLeft?: boolean | undefined;
+  readonly requester: Requester;
 }
 
 /** Selects the requests whose clients will retry on another member. */

@@ -184,7 +184,7 @@ export class PendingRequests {
       const { idLow, data, waiter } = pending;
       // A half-close looks like a disconnect, which is likely only if the client may have timed out.
       const isLate = pending.hasLostLeader || nowMs - pending.proposedMs > HALF_CLOSED_RESUBMIT_MS;
-      const mayHaveLeft = isLate && waiter.origin?.mayHaveLeft === true;
+      const mayHaveLeft = isLate && waiter.origin?.requester.mayHaveLeft === true;
       if (data === null || waiter.isWanted === false || mayHaveLeft) {
         failedIds.push(idLow);
         continue;

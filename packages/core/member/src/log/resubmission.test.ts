@@ -45,7 +45,9 @@ function setUp() {
   function add(id: number, { isFromClient = true, bytes = 1, isLeaseGrant = false } = {}) {
     const waiter = {
       isWanted: true,
-      origin: isFromClient ? { metadata: () => undefined, mayHaveLeft: false } : undefined,
+      origin: isFromClient
+        ? { metadata: () => undefined, requester: { via: "http" as const, mayHaveLeft: false } }
+        : undefined,
       settled() {},
       failed: ({ code }: RequestError) => void events.push(`${id} ${code}`),
     };
@@ -82,7 +84,7 @@ test("after a lost leader, a caller that has left or half-closed gets no second 
   const [canceled, halfClosed, late] = [add(1), add(2), add(3)];
   submit();
   canceled.isWanted = false;
-  halfClosed.origin!.mayHaveLeft = true;
+  halfClosed.origin!.requester.mayHaveLeft = true;
   proposals.markOrphaned();
   nextTerm();
   late.isWanted = false;
@@ -94,7 +96,7 @@ test("after a leadership transfer, a half-closed caller's write is submitted aga
   const [canceled, halfClosed] = [add(1), add(2)];
   submit();
   canceled.isWanted = false;
-  halfClosed.origin!.mayHaveLeft = true;
+  halfClosed.origin!.requester.mayHaveLeft = true;
   nextTerm();
   assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "bound 2"]);
 });
@@ -103,7 +105,7 @@ test("a leadership transfer does not resubmit the write of a client that may hav
   const { clock, add, submit, nextTerm } = setUp();
   const [old, , recent] = [add(1), add(2), add(3)];
   submit();
-  old.origin!.mayHaveLeft = recent.origin!.mayHaveLeft = true;
+  old.origin!.requester.mayHaveLeft = recent.origin!.requester.mayHaveLeft = true;
   clock.advance(HALF_CLOSED_RESUBMIT_MS + 3);
   nextTerm();
   assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "bound 2 3"]);

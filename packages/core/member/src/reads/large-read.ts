@@ -4,7 +4,7 @@
  * them. While it waits for the client it holds no backend transaction.
  */
 
-import { CorruptionError } from "@kvorum/base";
+import { CorruptionError, type Requester } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { Backend } from "@kvorum/storage";
 import type { PinnedRead, ReadRequest, Store } from "@kvorum/store";
@@ -31,8 +31,7 @@ export interface LargeReadParts {
 /** The subset of the gRPC call interface that is needed to send one message in chunks. */
 export interface ChunkedCall {
   readonly isOpen: boolean;
-  /** See `CallContext.mayHaveLeft`. */
-  readonly mayHaveLeft?: boolean | undefined;
+  readonly requester: Requester;
   /** Identifies the client. All reads of one client share a position in the queue for memory. */
   readonly peer: { readonly address: string };
   onCancel(callback: () => void): void;
@@ -207,7 +206,7 @@ export class LargeRead {
       this.wake();
     };
     this.#ticket = budget.enter(call.peer, bytes, start, {
-      mayHaveLeft: () => call.mayHaveLeft === true,
+      mayHaveLeft: () => call.requester.mayHaveLeft,
       reject: () => this.fail(new RequestError("TooManyRequests")),
     });
     if (this.#ticket === null) throw new RequestError("TooManyRequests");

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { crc32c, Scheduler } from "@kvorum/base";
+import { crc32c, GRPC_REQUESTER, Scheduler } from "@kvorum/base";
 import { referencedTimers, systemClock } from "@kvorum/base/system";
 import { FakeTime } from "@kvorum/base/testing";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
@@ -30,6 +30,7 @@ export function nextIteration(): Promise<void> {
 
 /** A client that accepts `windowBytes` and then applies backpressure. */
 export class Call {
+  readonly requester = GRPC_REQUESTER;
   readonly peer: { address: string } = { address: "here" };
   isOpen = true;
   received: Uint8Array[] = [];

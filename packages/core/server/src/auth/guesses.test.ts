@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { GRPC_REQUESTER } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { errorTable, etcdserverpb, GrpcStatus, RequestError } from "@kvorum/proto";
 import { AuthField } from "@kvorum/store";
@@ -70,7 +71,7 @@ const login: Api = ({ member }, password, connection = {}) => {
 
 /** The path of the plain API, the console, the Consul API and the routes of extensions. */
 const basic: Api = ({ member, passwords, catchUp }, password, connection = {}) => {
-  const call = { isOpen: true, connection };
+  const call = { isOpen: true, requester: GRPC_REQUESTER, connection };
   const cancel = (): void => void Object.assign(call, { isOpen: false });
   const attempt: Attempt = { isAccepted: undefined, cancel };
   const checkToken = async () => null;

@@ -1,6 +1,7 @@
+import type { Requester } from "@kvorum/base";
 import type { PasswordCall } from "./passwords.ts";
 
-interface Exchange extends Pick<PasswordCall, "connection" | "mayHaveLeft"> {
+interface Exchange extends Requester, Pick<PasswordCall, "connection"> {
   onGone(callback: () => void): void;
 }
 
@@ -8,17 +9,13 @@ interface Exchange extends Pick<PasswordCall, "connection" | "mayHaveLeft"> {
 export class HttpPasswordCall implements PasswordCall {
   isOpen = true;
   readonly connection: object | undefined;
-  readonly #exchange: Exchange;
+  readonly requester: Requester;
 
   constructor(exchange: Exchange) {
-    this.#exchange = exchange;
+    this.requester = exchange;
     this.connection = exchange.connection;
     exchange.onGone(() => {
       this.isOpen = false;
     });
-  }
-
-  get mayHaveLeft(): boolean {
-    return this.#exchange.mayHaveLeft === true;
   }
 }

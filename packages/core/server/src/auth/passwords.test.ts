@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytesToUtf8 } from "@kvorum/base";
+import { bytesToUtf8, GRPC_REQUESTER } from "@kvorum/base";
 import { ManualLoop } from "@kvorum/base/testing";
 import {
   MAX_CONCURRENT_PASSWORDS,
@@ -10,7 +10,7 @@ import {
 import { bcryptAlgorithm, bcryptHasher, Passwords } from "./passwords.ts";
 import { randomTokenPrefix } from "./token-prefix.ts";
 
-const open = { isOpen: true };
+const open = { isOpen: true, requester: GRPC_REQUESTER };
 
 /** Returns a password algorithm whose operations the test completes manually. */
 function heldAlgorithm() {
@@ -60,7 +60,7 @@ test("hash() and verify() run in order with bounded concurrency", async () => {
 test("a full queue rejects new work, but closed calls take no space in it", async () => {
   const { running, algorithm } = heldAlgorithm();
   const passwords = new Passwords(algorithm, new ManualLoop());
-  const gone = { isOpen: true };
+  const gone = { isOpen: true, requester: GRPC_REQUESTER };
   const first = [passwords.hash("a", open), passwords.hash("b", open)];
   const waiting = Array.from({ length: MAX_WAITING_PASSWORDS }, () =>
     passwords.verify("x", "hash(x)", gone),
@@ -81,7 +81,11 @@ test("a full queue rejects new work, but closed calls take no space in it", asyn
 test("the queue is bounded in bytes", async () => {
   const { running, algorithm } = heldAlgorithm();
   const passwords = new Passwords(algorithm, new ManualLoop());
-  const large = { isOpen: true, heldBytes: MAX_WAITING_PASSWORD_BYTES / 2 - 1 };
+  const large = {
+    isOpen: true,
+    requester: GRPC_REQUESTER,
+    heldBytes: MAX_WAITING_PASSWORD_BYTES / 2 - 1,
+  };
   for (let i = 0; i < MAX_CONCURRENT_PASSWORDS + 2; i++) void passwords.verify("x", "h", large);
   await assert.rejects(passwords.verify("x", "h", open), { code: "TooManyRequests" });
   large.isOpen = false;

@@ -15,8 +15,10 @@ import { createRequire } from "node:module";
 import {
   CallerQueue,
   type EventLoop,
+  MEMBER_REQUESTER,
   type QueuedWork,
   type QueueStatus,
+  type Requester,
   Scheduler,
   utf8ToBytes,
 } from "@kvorum/base";
@@ -78,8 +80,7 @@ export function bcryptHasher({ cost }: { cost: number }): PasswordHasher {
 /** The call that is waiting for a result. If the call closes, its queued work is dropped. */
 export interface PasswordCall {
   readonly isOpen: boolean;
-  /** See `CallContext.mayHaveLeft`. */
-  readonly mayHaveLeft?: boolean | undefined;
+  readonly requester: Requester;
   /** An object that all calls of one connection share. */
   readonly connection?: object | undefined;
   /** The size of the request that stays in memory while the call waits, besides its password. */
@@ -174,7 +175,10 @@ export class Passwords {
     if (proofs?.get(account) === fingerprint) return true;
     // The clients of a proxy share its connections, and one of them has just learned that a guess
     // is wrong. That guess is hashed even if it is canceled, and the next one has to queue.
-    const payer = proofs?.delete(account) === true ? { isOpen: true, heldBytes } : call;
+    const payer =
+      proofs?.delete(account) === true
+        ? { isOpen: true, requester: MEMBER_REQUESTER, heldBytes }
+        : call;
     const match = await this.#enqueue<boolean | "cached">(password, payer, () =>
       this.#remembered.has(fingerprint) ? "cached" : this.#compute(password, stored),
     );
@@ -219,7 +223,7 @@ export class Passwords {
     return new Promise((resolve, reject) => {
       this.#waiting.push({
         hasLeft: () => !call.isOpen,
-        mayHaveLeft: () => call.mayHaveLeft === true,
+        mayHaveLeft: () => call.requester.mayHaveLeft,
         reject: () => {
           this.#waitingBytes -= bytes;
           reject(new RequestError("TooManyRequests"));

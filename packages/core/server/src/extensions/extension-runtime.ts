@@ -6,7 +6,14 @@
 
 import { setMaxListeners } from "node:events";
 import type { LookupFunction } from "node:net";
-import { assert, type Clock, EMPTY_BYTES, messageOf, type Timers } from "@kvorum/base";
+import {
+  assert,
+  type Clock,
+  EMPTY_BYTES,
+  MEMBER_REQUESTER,
+  messageOf,
+  type Timers,
+} from "@kvorum/base";
 import type { CallContext, GrpcRoutes, Peer } from "@kvorum/http2";
 import { EntryTimes } from "@kvorum/member";
 import type { MaintenanceResult, PeerMaintenance, PeerRequests } from "@kvorum/peer";
@@ -313,6 +320,7 @@ function originOf(member: GrpcMember, caller: LocalCaller): LocalCallOrigin {
     peer,
     admit,
     sender: caller.sender,
+    requester: caller.sender ?? MEMBER_REQUESTER,
     maxResponseBytes,
     metadata: (name) => metadata.find(([key]) => key === name)?.[1],
   };

@@ -4,7 +4,7 @@
  * outer request.
  */
 
-import { EMPTY_BYTES } from "@kvorum/base";
+import { EMPTY_BYTES, type Requester } from "@kvorum/base";
 import {
   type CallContext,
   type CancelReason,
@@ -175,8 +175,8 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
     return this.call.metadata(name);
   }
 
-  get mayHaveLeft(): boolean {
-    return this.call.mayHaveLeft === true;
+  get requester(): Requester {
+    return this.call.requester;
   }
 
   markDeferred(): void {

@@ -1,6 +1,6 @@
 /** The state of the local member that extensions may read directly, without consensus or permission checks. */
 
-import { CorruptionError } from "@kvorum/base";
+import { CorruptionError, type Requester } from "@kvorum/base";
 import type { CallContext } from "@kvorum/http2";
 import { type MemberStatus, minLeaseTtlSeconds, type StreamedDatabase } from "@kvorum/member";
 import { authpb, type etcdserverpb, RequestError } from "@kvorum/proto";
@@ -39,6 +39,7 @@ export interface LocalCaller {
    * revision together.
    */
   readonly admit?: ((messageBytes: number) => boolean) | undefined;
+  /** The client that waits for the call. Omit it only for the member's own work and for cleanup. */
   readonly sender?: RemoteSender | undefined;
 }
 
@@ -291,8 +292,9 @@ export class ReplicaView {
    * Resolves with null once this member has applied everything that was committed before the call.
    * @param sender - the HTTP client that waits. It is notified if the wait is long.
    */
-  readIndex(sender?: { markDeferred(): void }): Promise<RequestError | null> {
+  readIndex(sender?: RemoteSender): Promise<RequestError | null> {
     const origin = sender && {
+      requester: sender,
       metadata: () => undefined,
       markDeferred: () => sender.markDeferred(),
     };
@@ -302,7 +304,7 @@ export class ReplicaView {
   /** Verifies the credentials of an HTTP request. */
   authenticate(
     credentials: Credentials,
-    exchange: Pick<HttpExchange, "onGone" | "connection" | "mayHaveLeft">,
+    exchange: Pick<HttpExchange, "onGone" | "connection" | keyof Requester>,
   ): Promise<Authenticated | RequestError> {
     const call = new HttpPasswordCall(exchange);
     const accounts = {

@@ -15,6 +15,7 @@ import {
   type Clock,
   concatBytes,
   EMPTY_BYTES,
+  type Requester,
   Scheduler,
   type TimerHandle,
   type Timers,
@@ -195,8 +196,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
     return this.#phase !== "over";
   }
 
-  get mayHaveLeft(): boolean {
-    return this.#options.exchange.mayHaveLeft === true;
+  get requester(): Requester {
+    return this.#options.exchange;
   }
 
   get bufferedBytes(): number {

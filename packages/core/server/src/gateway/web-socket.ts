@@ -64,6 +64,8 @@ function createServer({ maxMessageBytes }: WebSocketOptions): WebSocketServer {
 const NEWLINE: Uint8Array = Buffer.from("\n");
 
 class WebSocketExchange implements HttpExchange {
+  readonly via = "http";
+  readonly mayHaveLeft = false;
   readonly method = "POST";
   readonly target: string;
   readonly headers: readonly (readonly [string, string])[];

@@ -6,6 +6,8 @@
  * Calls after the response has finished or the client has disconnected are no-ops.
  */
 
+import type { Requester } from "@kvorum/base";
+
 export interface BodyReader {
   /** Receives a chunk of the body. The reader may retain the chunk. */
   onChunk(chunk: Uint8Array): void;
@@ -13,7 +15,8 @@ export interface BodyReader {
   onEnd(): void;
 }
 
-export interface HttpExchange {
+export interface HttpExchange extends Requester {
+  readonly via: "http";
   /** The HTTP method, as sent. */
   readonly method: string;
   /** The request target as sent: path and query, rarely a whole URL or `*`. */
@@ -68,8 +71,6 @@ export interface HttpExchange {
    * that will be ready soon, and to false for a request that can wait indefinitely.
    */
   respondsAfterHalfClose: boolean;
-  /** Whether the client has half-closed the connection, or disconnected in a way that looks the same. */
-  readonly mayHaveLeft?: boolean | undefined;
   /** Set it for a watch, which the client can resume. Shutdown then waits only while the client reads. */
   isWatch?: boolean;
   /**

@@ -7,6 +7,8 @@ import type { HttpCall } from "@kvorum/http2";
 import type { BodyReader, HttpExchange } from "./exchange.ts";
 
 export class Http2Exchange implements HttpExchange {
+  readonly via = "http";
+  readonly mayHaveLeft = false;
   readonly isConversation = false;
   /** In HTTP/2, a half-close only marks the end of the request. */
   respondsAfterHalfClose = true;

@@ -10,6 +10,7 @@ import type { BodyReader, HttpExchange } from "./exchange.ts";
 import { LINGER_MS } from "./limits.ts";
 
 export class NodeExchange implements HttpExchange {
+  readonly via = "http";
   readonly isConversation = false;
   readonly hasChunks = true;
   readonly #request: IncomingMessage;

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { GRPC_REQUESTER } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { RequestError } from "@kvorum/proto";
 import { type ApplyOutcome, type Auth, RequestField, wrapRequest } from "@kvorum/store";
@@ -29,7 +30,11 @@ function prepare({
     nowMs: () => nowMs,
     trustsCertificates: false,
   });
-  const call = { peer: { address: "", tlsCommonName: null }, metadata: () => token };
+  const call = {
+    peer: { address: "", tlsCommonName: null },
+    requester: GRPC_REQUESTER,
+    metadata: () => token,
+  };
   if (hasPassword) callers.assign(call.peer, { user: "ann" });
   const events: string[] = [];
   const proposals: ReproposingMember["replica"]["proposals"] = {

@@ -237,9 +237,7 @@ function authenticate(
   const { revision } = auth;
   const stored = user === undefined ? null : bytesToUtf8(user.password);
   const waiting = {
-    get mayHaveLeft() {
-      return call.mayHaveLeft;
-    },
+    requester: call.requester,
     get isOpen() {
       return call.isOpen;
     },

@@ -3,7 +3,7 @@
  * `StreamCall`; the caller sends messages and iterates over the responses.
  */
 
-import { concatBytes } from "@kvorum/base";
+import { concatBytes, type Requester } from "@kvorum/base";
 import type { CancelReason, Peer, Route, StreamCall, UnaryCall } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
 import { MAX_LOCAL_QUEUED_BYTES, MAX_LOCAL_QUEUED_MESSAGES } from "./limits.ts";
@@ -45,16 +45,15 @@ export interface LocalStream {
 }
 
 /** The HTTP client on whose behalf a call is made. A deferred call does not outlive it. */
-export interface RemoteSender {
+export interface RemoteSender extends Requester {
   readonly isGone: boolean;
-  /** See `CallContext.mayHaveLeft`. */
-  readonly mayHaveLeft?: boolean | undefined;
   /** See `CallContext.markDeferred`. */
   markDeferred(): void;
 }
 
 export interface LocalCallOrigin {
   readonly peer: Peer;
+  readonly requester: Requester;
   readonly maxResponseBytes?: number | undefined;
   readonly admit?: ((messageBytes: number) => boolean) | undefined;
   readonly sender?: RemoteSender | undefined;
@@ -173,8 +172,8 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
     this.#origin.sender?.markDeferred();
   }
 
-  get mayHaveLeft(): boolean {
-    return this.isSenderGone || this.#origin.sender?.mayHaveLeft === true;
+  get requester(): Requester {
+    return this.#origin.requester;
   }
 
   get isSenderGone(): boolean {

@@ -6,7 +6,7 @@
  * permissions may have been revoked.
  */
 
-import { assert, type Timers } from "@kvorum/base";
+import { assert, MEMBER_REQUESTER, type Timers } from "@kvorum/base";
 import type { CallContext, CancelReason, GrpcRoutes, Peer, Route } from "@kvorum/http2";
 import type { RecipeCalls, WatchStart } from "@kvorum/locks";
 import { errorTable, GrpcStatus, type Init, etcdserverpb as pb, RequestError } from "@kvorum/proto";
@@ -105,7 +105,7 @@ export class LocalCalls implements RecipeCalls {
 
   async *watch(start: WatchStart): AsyncGenerator<pb.WatchResponse, void, void> {
     this.throwIfCanceled();
-    const call = this.#createCall("/etcdserverpb.Watch/Watch", this.outer.peer);
+    const call = this.#createCall("/etcdserverpb.Watch/Watch", this.outer);
     this.#open.add(call);
     try {
       call.write(pb.encodeWatchRequest({ createRequest: start }));
@@ -146,10 +146,17 @@ export class LocalCalls implements RecipeCalls {
     }
   }
 
-  #createCall(path: string, peer: Peer): InnerCall {
+  #createCall(
+    path: string,
+    { peer, requester }: Pick<CallContext, "peer" | "requester">,
+  ): InnerCall {
     const route = this.#routes.find(path);
     assert(route !== undefined, `no method ${path}`);
-    return new InnerCall(route, this.outer, { peer, metadata: (name) => this.#identity.get(name) });
+    return new InnerCall(route, this.outer, {
+      peer,
+      requester,
+      metadata: (name) => this.#identity.get(name),
+    });
   }
 
   /**
@@ -163,7 +170,9 @@ export class LocalCalls implements RecipeCalls {
     open: Set<InnerCall> | null,
   ): Promise<Response> {
     // Identities are assigned per peer object, so a system call needs its own copy of the peer.
-    const call = this.#createCall(path, open === null ? { ...this.outer.peer } : this.outer.peer);
+    const origin =
+      open === null ? { peer: { ...this.outer.peer }, requester: MEMBER_REQUESTER } : this.outer;
+    const call = this.#createCall(path, origin);
     if (open === null) this.#options.trust(call.peer);
     else open.add(call);
     try {
@@ -201,10 +210,6 @@ export class InnerCall extends LocalCall {
   constructor(route: Route, outer: CallContext, origin: LocalCallOrigin) {
     super(route, origin);
     this.outer = outer;
-  }
-
-  override get mayHaveLeft(): boolean {
-    return this.outer.isOpen && this.outer.mayHaveLeft === true;
   }
 
   override markDeferred(): void {

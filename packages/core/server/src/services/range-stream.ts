@@ -63,9 +63,7 @@ function asChunkedCall(call: StreamCall): ChunkedCall {
   let remainingBytes = 0;
   return {
     peer: call.peer,
-    get mayHaveLeft() {
-      return call.mayHaveLeft;
-    },
+    requester: call.requester,
     get isOpen() {
       return call.isOpen;
     },

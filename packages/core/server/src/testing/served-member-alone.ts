@@ -3,7 +3,7 @@
  * in memory, and calls are plain objects that record their responses.
  */
 
-import { crc32c, utf8ToBytes } from "@kvorum/base";
+import { crc32c, GRPC_REQUESTER, utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import type {
   BidiStreamHandler,
@@ -322,6 +322,7 @@ export interface CallRecord {
 }
 
 export class RecordedCall implements UnaryCall, StreamCall, CallContext, CallRecord {
+  readonly requester = GRPC_REQUESTER;
   readonly path: string;
   readonly deadlineMs = null;
   readonly peer: { readonly address: string; readonly tlsCommonName: string | null };

@@ -1,5 +1,6 @@
 /** Ties a v2 write to its HTTP request, so that a held write is dropped when its client leaves. */
 
+import type { Requester } from "@kvorum/base";
 import type { RequestOrigin } from "@kvorum/member";
 import type { HttpExchange } from "../http/exchange.ts";
 
@@ -14,8 +15,8 @@ export class ExchangeOrigin implements RequestOrigin {
     });
   }
 
-  get mayHaveLeft(): boolean {
-    return this.#exchange.mayHaveLeft === true;
+  get requester(): Requester {
+    return this.#exchange;
   }
 
   metadata(): undefined {

@@ -51,7 +51,7 @@ export class Calls {
     this.caller = caller;
   }
 
-  /** Returns a `Calls` object that is not affected by `cancel`. Use it for cleanup. */
+  /** Returns a `Calls` object that is not affected by `cancel`. It still acts for the same sender. */
   detached(identity: Identity | undefined = this.caller.identity): Calls {
     return new Calls(this.host, { ...this.caller, identity });
   }

@@ -10,6 +10,7 @@ import { requireRoot } from "../calls/read-view.ts";
 import { Problem } from "../problems.ts";
 import { auditProblem, auditRequest, principalOf } from "./auditing.ts";
 import { BrowserGuard, type CorsHeaders, setSafetyHeaders } from "./browser-guard.ts";
+import { ExchangeSender } from "./exchange-sender.ts";
 import type { AuditedAction } from "./http-auditor.ts";
 import { ResponseOutput, SharedOutputBudget } from "./output.ts";
 import { ESSENTIAL_METADATA, READ_ADMISSION } from "./read-admission.ts";
@@ -110,7 +111,7 @@ export class Dispatcher<Reply extends AnyReply> {
       const { maxBodyBytes } = operation;
       const body =
         maxBodyBytes === undefined ? NO_BODY : await this.#readBody(exchange, maxBodyBytes);
-      const sender = new Sender(exchange);
+      const sender = new ExchangeSender(exchange);
       const identified = operation.isPublic
         ? { address: exchange.remoteAddress }
         : await operation.identify();
@@ -186,26 +187,6 @@ export class Dispatcher<Reply extends AnyReply> {
     });
     if (body === null) throw this.#protocol.bodyTooLarge(maxBytes);
     return body;
-  }
-}
-
-class Sender implements NonNullable<Caller["sender"]> {
-  isGone = false;
-  readonly #exchange: HttpExchange;
-
-  constructor(exchange: HttpExchange) {
-    this.#exchange = exchange;
-    exchange.onGone(() => {
-      this.isGone = true;
-    });
-  }
-
-  get mayHaveLeft(): boolean {
-    return this.#exchange.mayHaveLeft === true;
-  }
-
-  markDeferred(): void {
-    this.#exchange.respondsAfterHalfClose = false;
   }
 }
 

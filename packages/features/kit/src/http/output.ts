@@ -148,7 +148,7 @@ export class ResponseOutput {
   }
 
   get mayHaveLeft(): boolean {
-    return this.#isGone || this.#exchange.mayHaveLeft === true;
+    return this.#isGone || this.#exchange.mayHaveLeft;
   }
 
   /** Whether output is still waiting for the client. */

@@ -18,7 +18,7 @@ export class Slots {
   ): Promise<Result> {
     if (this.#freeCount > 0) this.#freeCount--;
     else {
-      const mayHaveLeft = () => client.mayHaveLeft === true;
+      const mayHaveLeft = () => client.mayHaveLeft;
       await new Promise<void>((start) => this.#waiting.push({ start, mayHaveLeft }));
     }
     try {

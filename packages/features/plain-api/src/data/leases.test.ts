@@ -15,7 +15,7 @@ test("a discarded lease is revoked as the same user, independently of the client
   const calls = new Calls(host as unknown as Calls["host"], {
     address: "",
     identity: { user: "alice" },
-    sender: { isGone: true, mayHaveLeft: true, markDeferred() {} },
+    sender: { via: "http", isGone: true, mayHaveLeft: true, markDeferred() {} },
   });
   calls.cancel(new Problem("Canceled"));
   await discardLease(calls, 7n);

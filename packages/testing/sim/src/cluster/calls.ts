@@ -5,7 +5,7 @@
  * not yet consumed.
  */
 
-import { concatBytes, type TimerHandle } from "@kvorum/base";
+import { concatBytes, GRPC_REQUESTER, type TimerHandle } from "@kvorum/base";
 import type { CancelReason, Peer, Route, StreamCall, UnaryCall } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
 import type { Process } from "../environment/process.ts";
@@ -223,6 +223,7 @@ abstract class ServerCall {
   readonly path: string;
   readonly deadlineMs: number | null;
   readonly peer: Peer;
+  requester = GRPC_REQUESTER;
   isOpen = true;
   protected readonly process: Process;
   readonly #metadata: CallMetadata;
