@@ -11,23 +11,51 @@ import { assert, SequenceMap } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { Counter } from "@kvorum/telemetry";
 import type { RedirectFilter, Waiter } from "../common/interfaces.ts";
-import { HALF_CLOSED_RESUBMIT_MS, MAX_RETAINED_BYTES } from "../common/limits.ts";
+import { MAX_RETAINED_BYTES } from "../common/limits.ts";
+import { type Loss, mayResubmit } from "./resubmission-rule.ts";
+
+/** Only a call's writes and lease grants can be bound to a term. */
+export type ProposalKind = "write" | "lease grant" | "unbindable";
+
+/**
+ * - `queued`: waiting in the inbox. Any other state can follow.
+ * - `appended`: in the log of this member, which was the leader.
+ * - `bound`: forwarded with its term, so that only that term's leader can append it.
+ * - `unbound`: forwarded without a term, so that any later leader can append it too.
+ *
+ * An `appended` or `bound` write returns to `queued` if it is lost and may be submitted again.
+ */
+type State = "queued" | "appended" | "bound" | "unbound";
 
 interface Pending {
   readonly idLow: number;
   readonly waiter: Waiter;
   readonly proposedMs: number;
-  readonly isBindable: boolean;
-  readonly isLeaseGrant: boolean;
-  /** The term in which the proposal was passed to raft, or 0 while it is queued. */
+  readonly kind: ProposalKind;
+  state: State;
+  /** The term in which the proposal was last passed to raft. */
   term: number;
-  /** Whether the proposal can enter the log only in `term`. */
-  isConfined: boolean;
-  /** The entry of a bound write, while it is in flight and may be submitted again. */
+  /** The entry of a write, while it is in flight and may be submitted again. */
   data: Uint8Array | null;
+  /** Whether it has returned to `queued` at least once. */
   isRequeued: boolean;
-  /** Whether a leader was lost, rather than replaced by a transfer, while the proposal was in flight. */
-  hasLostLeader: boolean;
+  lossCause: Loss["cause"];
+}
+
+/** Whether the proposal can enter the log only in its term. */
+function isConfined({ state }: Pending): boolean {
+  return state === "appended" || state === "bound";
+}
+
+function moveTo(pending: Pending, state: State): void {
+  const isAllowed = state === "queued" ? isConfined(pending) : pending.state === "queued";
+  assert(isAllowed, "a proposal could be appended twice");
+  pending.state = state;
+}
+
+function lossOf({ waiter, proposedMs, lossCause }: Pending, nowMs: number): Loss {
+  assert(waiter.origin !== undefined, "a bound write has no call");
+  return { requester: waiter.origin.requester, ageMs: nowMs - proposedMs, cause: lossCause };
 }
 
 /** A write that is not in the log, and whose earlier submission can never enter it. */
@@ -56,26 +84,18 @@ export class PendingRequests {
     return this.#pending.size;
   }
 
-  /** @param isBindable - whether this is a client's write that is safe to apply late. */
-  add(
-    idLow: number,
-    waiter: Waiter,
-    nowMs: number,
-    isBindable = false,
-    isLeaseGrant = false,
-  ): void {
+  add(idLow: number, waiter: Waiter, nowMs: number, kind: ProposalKind = "unbindable"): void {
     const { size } = this.#pending;
     this.#pending.set(idLow, {
       idLow,
       waiter,
       proposedMs: nowMs,
-      isBindable,
-      isLeaseGrant,
+      kind,
+      state: "queued",
       term: 0,
-      isConfined: false,
       data: null,
       isRequeued: false,
-      hasLostLeader: false,
+      lossCause: "transfer",
     });
     assert(this.#pending.size > size, "a request ID is already pending");
   }
@@ -145,7 +165,8 @@ export class PendingRequests {
     for (let pending = this.#pending.first; pending !== undefined; pending = this.#pending.first) {
       if (pending.proposedMs >= beforeMs) break;
       this.withdraw(pending.idLow);
-      pending.waiter.failed(errorOf(pending.proposedMs, pending.term === 0 && !pending.isRequeued));
+      const isUnseen = pending.state === "queued" && !pending.isRequeued;
+      pending.waiter.failed(errorOf(pending.proposedMs, isUnseen));
       expired++;
     }
     return expired;
@@ -157,9 +178,11 @@ export class PendingRequests {
    */
   submitted(idLow: number, data: Uint8Array | null, term: number, isLeader: boolean): boolean {
     const pending = this.#pending.get(idLow)!;
-    const isBound = data !== null && pending.isBindable && this.#retainedBytes < MAX_RETAINED_BYTES;
+    const isBound =
+      data !== null && pending.kind !== "unbindable" && this.#retainedBytes < MAX_RETAINED_BYTES;
     pending.term = term;
-    pending.isConfined = isBound || isLeader;
+    if (isLeader) moveTo(pending, "appended");
+    else moveTo(pending, isBound ? "bound" : "unbound");
     if (isBound) {
       pending.data = data;
       this.#retainedBytes += data.length;
@@ -180,18 +203,14 @@ export class PendingRequests {
     const writes: LostWrite[] = [];
     const failedIds: number[] = [];
     for (const pending of this.#pending) {
-      if (!pending.isConfined || pending.term >= term) continue;
+      if (!isConfined(pending) || pending.term >= term) continue;
       const { idLow, data, waiter } = pending;
-      // A half-close looks like a disconnect, which is likely only if the client may have timed out.
-      const isLate = pending.hasLostLeader || nowMs - pending.proposedMs > HALF_CLOSED_RESUBMIT_MS;
-      const mayHaveLeft = isLate && waiter.origin?.requester.mayHaveLeft === true;
-      if (data === null || waiter.isWanted === false || mayHaveLeft) {
+      if (data === null || waiter.isWanted === false || !mayResubmit(lossOf(pending, nowMs))) {
         failedIds.push(idLow);
         continue;
       }
       this.#releaseData(pending);
-      pending.term = 0;
-      pending.isConfined = false;
+      moveTo(pending, "queued");
       pending.isRequeued = true;
       writes.push({ idLow, data });
     }
@@ -213,10 +232,11 @@ export class PendingRequests {
   markOrphaned(): void {
     this.#orphanedIds = [];
     for (const pending of this.#pending) {
-      if (pending.term === 0) continue;
-      pending.hasLostLeader = true;
-      const { idLow, isLeaseGrant, isConfined } = pending;
-      if (!this.isFromClient(idLow) || (isLeaseGrant && !isConfined)) this.#orphanedIds.push(idLow);
+      const { idLow, kind, state } = pending;
+      if (state === "queued") continue;
+      pending.lossCause = "lost leader";
+      const isUnboundGrant = kind === "lease grant" && state === "unbound";
+      if (!this.isFromClient(idLow) || isUnboundGrant) this.#orphanedIds.push(idLow);
     }
   }
 

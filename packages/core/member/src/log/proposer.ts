@@ -12,7 +12,7 @@ import type { FlowLimits } from "../common/limits.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { AppliedLog } from "./applied-log.ts";
 import type { EffectLoop } from "./effect-loop.ts";
-import type { PendingRequests } from "./pending-requests.ts";
+import type { PendingRequests, ProposalKind } from "./pending-requests.ts";
 import { type RequestIds, requestIdOf } from "./request-ids.ts";
 
 /** Encodes an entry with the given request ID. */
@@ -152,9 +152,7 @@ export class Proposer implements Proposing {
       waiter.failed(new RequestError("RequestTooLarge"));
       return;
     }
-    // A late alarm request could raise or clear an alarm after its cause has changed.
-    const isBindable = field !== RequestField.ALARM && waiter.origin !== undefined;
-    proposals.add(idLow, waiter, nowMs, isBindable, field === RequestField.LEASE_GRANT);
+    proposals.add(idLow, waiter, nowMs, kindOf(field, waiter));
     loop.propose(idLow, data);
   }
 
@@ -168,4 +166,10 @@ export class Proposer implements Proposing {
     const unapplied = loop.committedIndex - loop.appliedIndex;
     return unapplied > limits.unappliedEntries ? new RequestError("TooManyRequests") : null;
   }
+}
+
+function kindOf(field: number | null, { origin }: Waiter): ProposalKind {
+  // A late alarm request could raise or clear an alarm after its cause has changed.
+  if (origin === undefined || field === RequestField.ALARM) return "unbindable";
+  return field === RequestField.LEASE_GRANT ? "lease grant" : "write";
 }

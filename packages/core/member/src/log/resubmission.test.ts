@@ -51,7 +51,8 @@ function setUp() {
       settled() {},
       failed: ({ code }: RequestError) => void events.push(`${id} ${code}`),
     };
-    proposals.add(id, waiter, id, isFromClient, isLeaseGrant);
+    const kind = isLeaseGrant ? "lease grant" : "write";
+    proposals.add(id, waiter, id, isFromClient ? kind : "unbindable");
     inbox.add(id, new Uint8Array(bytes).fill(id, 0, 1));
     return waiter;
   }
@@ -109,6 +110,13 @@ test("a leadership transfer does not resubmit the write of a client that may hav
   clock.advance(HALF_CLOSED_RESUBMIT_MS + 3);
   nextTerm();
   assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "bound 2 3"]);
+});
+
+test("a proposal that is in flight cannot be submitted a second time", () => {
+  const { proposals, add, submit } = setUp();
+  add(1);
+  submit();
+  assert.throws(() => proposals.submitted(1, null, 1, false), /appended twice/);
 });
 
 test("a requeued write is not redirected or rejected, and keeps its timeout", () => {

@@ -30,22 +30,27 @@ export class SubmittedWrites {
 
   follow(member: Member, node: RawNode): void {
     const byId = new Map<number, Submission>();
+    const unbound = new Set<number>();
     const seen = new WeakSet<Uint8Array>();
     const parser = new EntryParser();
     const proposeEntries = node.propose.bind(node);
     node.propose = (entries, isBound) => {
       for (const data of entries) {
+        parser.parse(data);
+        const idLow = Number(BigInt.asUintN(48, parser.requestId));
+        if (!isBound) unbound.add(idLow);
         if (seen.has(data)) {
           this.resubmittedCount++;
           continue;
         }
         seen.add(data);
-        parser.parse(data);
-        byId.set(Number(BigInt.asUintN(48, parser.requestId)), this.#add(data));
+        byId.set(idLow, this.#add(data));
       }
       return proposeEntries(entries, isBound);
     };
-    followEarlyFailures(member, (idLow, code) => {
+    followEarlyFailures(member, (idLow, code, isGrant) => {
+      // An unbound lease grant may be applied late, because it overwrites nothing.
+      if (isGrant && unbound.has(idLow)) return;
       const submission = byId.get(idLow);
       if (submission !== undefined) submission.failure = { code, index: this.#appliedIndex };
     });
@@ -78,17 +83,20 @@ export class SubmittedWrites {
 }
 
 /** Reports the clients' writes that fail for another reason than their timeout or a shutdown. */
-function followEarlyFailures(member: Member, report: (idLow: number, code: string) => void): void {
+function followEarlyFailures(
+  member: Member,
+  report: (idLow: number, code: string, isGrant: boolean) => void,
+): void {
   const pending = capturePendingRequests(member);
   const add = pending.add.bind(pending);
-  pending.add = (idLow, waiter, nowMs, isBindable) => {
-    add(idLow, waiter, nowMs, isBindable);
+  pending.add = (idLow, waiter, nowMs, kind) => {
+    add(idLow, waiter, nowMs, kind);
     if (waiter.origin === undefined) return;
     const failed = waiter.failed.bind(waiter);
     waiter.failed = (error) => {
       const isEarly = member.nowMs - nowMs < member.requestTimeoutMs;
       if (isEarly && error.code !== "Stopped" && error.code !== "Timeout")
-        report(idLow, error.code);
+        report(idLow, error.code, kind === "lease grant");
       failed(error);
     };
   };
