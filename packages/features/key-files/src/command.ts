@@ -40,6 +40,7 @@ export const importCommand: Command = {
     text("strip-prefix", "remove this from the start of each key, before --prefix is added"),
     text("as-key", "store the whole file, byte for byte, under this key"),
     bool("flatten", "read nested YAML or JSON as keys such as db/hosts/0"),
+    int("document", "read only this document of a YAML file, counted from 1"),
     bool("prune", "also delete the keys under --prefix that the source lacks"),
     {
       ...text(
@@ -56,7 +57,10 @@ export const importCommand: Command = {
       "check",
       `exit with 0 if the cluster matches the source, and with ${DIFFERS_EXIT_CODE} if it differs`,
     ),
-    bool("show-secrets", "show the values that look like secrets"),
+    bool(
+      "show-secrets",
+      "show the values that look like secrets, and those of .env files and Kubernetes volumes",
+    ),
     bool("no-values", "show only the keys in the plan"),
     int(
       "plan-revision",

@@ -208,6 +208,8 @@ test("permission for the prefix is enough, and the password prompt is not export
     "c: 1",
   );
   await follow(applied.stdout, "secret");
+  const denied = await kvorum("import - --user alice:secret", "b: 1\nc: 1");
+  assert.match(denied.stderr, /permission to read each key of the source/);
   assert.equal((await kvorum("export alice/ --user alice:secret")).stdout, "alice/a/b: 1\n");
 });
 
@@ -233,6 +235,11 @@ test("an invalid source or flag prevents every write", async (t) => {
     ["-", JSON.stringify({ b: 1, c: "x".repeat(1.5 * 2 ** 20) }), /"c" is .* too large/],
     [huge, "", /limited to 192 MiB/],
     ["-", "b: [1]", /--flatten.*--as-key/],
+    ["- --flatten", "b: 1\n---\nc: 1", /^(?!.*--flatten).*Lines 1 and 2 .*--document N.*--as-key/],
+    ["- --document 0", "b: 1", /at least 1/],
+    ["- --document 1 --as-key b", "1", /cannot be combined/],
+    [`${dirname(large)} --document 1`, "", /does not apply to a directory/],
+    ["- --as-key a/k", "", /standard input is empty.*import an empty file/],
     ["- --as-key=", "1", /needs a name/],
     ["- --as-key b --flatten", "1", /cannot be combined/],
     [`${dirname(large)} --flatten`, "", /does not apply to a directory/],
@@ -297,6 +304,7 @@ test("a whole or flattened file is planned, applied, checked and undone", async 
   const bytes = "\ufeffa:\r\n\0\udcff";
   for (const [text, flags, keys, listed] of [
     [bytes, "--as-key f", { "a/f": bytes }, /create a\/f\nPlan/],
+    ["b: 1\n---\nc: [2]", "--flatten --document 2", { "a/c/0": "2" }, /create a\/c\/0\nPlan/],
     ["x: {b: [1, ~]}", "--flatten --strip-prefix x/", { "a/b/0": "1" }, /0\nomit .* a\/b\/1\n/],
   ] as const) {
     const line = `import ${save("a.yaml", text)} --prefix a/ --no-values ${flags}`;
@@ -389,4 +397,56 @@ test("an export that SIGHUP or SIGQUIT interrupts is rejected", async (t) => {
     interrupting.restore();
     assert.match((await kvorum("import -", stdout)).stderr, /was interrupted/);
   }
+});
+
+test("a source of secrets shows no old or new value, and neither does its undo", async (t) => {
+  const { root, kvorum, follow, save } = await start(t, { "a/k": "hunter1", "a/old": "hunter0" });
+  save("mount/..1/k", "hunter2");
+  symlinkSync("..1", `${root}/mount/..data`);
+  symlinkSync("..data/k", `${root}/mount/k`);
+  const manifest = save("m.yaml", "kind: Secret\nstringData: {k: hunter2}");
+  for (const source of [
+    save(".env.local", "k=hunter2"),
+    `${root}/.env.local --as-key k`,
+    "- --format env",
+    `${root}/mount`,
+    `${root}/mount/..data`,
+    `${root}/mount/k --as-key k`,
+    `${manifest} --flatten`,
+    `${manifest} --as-key k`,
+  ]) {
+    const line = `import ${source} --prefix a/ --prune`;
+    assert.match(
+      (await kvorum(`${line} --show-secrets`, "k=hunter2")).stdout,
+      /hunter2.*hunter0/s,
+      source,
+    );
+    const applied = await follow((await kvorum(line, "k=hunter2")).stdout, "k=hunter2");
+    const undone = await follow(applied.stdout);
+    assert.deepEqual([applied.exit, undone.exit], [0, 0], source);
+    assert.doesNotMatch(applied.stdout + undone.stdout, /hunter/, source);
+  }
+});
+
+test("a flattened value is masked by its old or new name", async (t) => {
+  const { kvorum } = await start(t);
+  const [secret, plain] = ["- {value: hunter, name: DB_PASS}\n", "- {name: MODE, value: blue}\n"];
+  for (const input of [secret + plain, plain + secret + plain, plain]) {
+    const { stdout } = await kvorum("import - --flatten --prefix a/ --prune --apply", input);
+    assert.match(stdout, /blue.*kvorum revert .*--no-values/s);
+    assert.doesNotMatch(stdout, /hunter/);
+  }
+});
+
+test("empty input creates a key, and an empty file replaces a value", async (t) => {
+  const { kvorum, save, state } = await start(t, { a: "1", b: "1" });
+  assert.equal((await kvorum("import - --as-key a --check")).exit, 7);
+  for (const [source, key] of [
+    [save("empty", ""), "a"],
+    ["/dev/null", "b"],
+    ["-", "b"],
+    ["-", "c"],
+  ])
+    assert.equal((await kvorum(`import ${source} --as-key ${key} --apply`)).exit, 0);
+  assert.deepEqual(await state(), { a: "", b: "", c: "" });
 });

@@ -59,14 +59,15 @@ test("without an option, the error names the ways to read the file", () => {
   for (const [text, advice] of [
     ["a: {b: 1}", /FLATTEN.*WHOLE/],
     ["- a", /FLATTEN.*WHOLE/],
-    ["a: 1\n---\na: 2", /FLATTEN.*WHOLE/],
+    ["a: 1\n---\na: 2", /NUMBER.*FLATTEN.*WHOLE/],
     ['{"a": [1]}', /FLATTEN.*WHOLE/],
     ['[{"name": "a"}]', /FLATTEN.*WHOLE/],
     ["listen 80;", /^(?!.*FLATTEN).*WHOLE/],
   ] as const)
     assert.throws(
       () => entriesOf(parseImport(Buffer.from(text), "-"), {}),
-      (error: Error) => advice.test(withAdvice(error, { flatten: "FLATTEN", asKey: "WHOLE" })),
+      (error: Error) =>
+        advice.test(withAdvice(error, { flatten: "FLATTEN", document: "NUMBER", asKey: "WHOLE" })),
     );
 });
 
@@ -74,4 +75,26 @@ test("an error does not quote a password that YAML reads as a tag", () => {
   assert.throws(() => parseImport(Buffer.from("password: !hunter2!"), "a.yml"), {
     message: "Line 1 is not valid YAML: A tag has no suffix.",
   });
+});
+
+test("one document is selected, and nothing is merged", () => {
+  const text =
+    "# License\n---\na: &x '1'\n...\n%TAG !s! tag:yaml.org,2002:\n---\nb: !s!str |\n  ---\n---\nc: @v@\n---\nd: *x\n---\n";
+  for (const flattens of [true, false]) {
+    const read = (document?: number, source = text, name = "a.yml") =>
+      parseImport(Buffer.from(source), name, { flattens, document }).items;
+    assert.deepEqual(
+      [read(1), read(2)],
+      [[{ key: "a", value: "1" }], [{ key: "b", value: "---\n" }]],
+    );
+    assert.throws(() => read(3), /Line 10 is not valid YAML/);
+    assert.throws(() => read(4), /Line 12/);
+    assert.throws(() => read(5), /Document 5 is empty/);
+    for (const number of [undefined, 0, 1.5, 6])
+      assert.throws(() => read(number), /Lines 2, 6, 9, 11 and 13 each start/);
+    assert.throws(() => read(undefined, "---\n".repeat(150)), /99, 100 and 50 more each/);
+    assert.deepEqual(read(1, "a: 1"), read(1));
+    assert.throws(() => read(2, "a: 1"), /no document 2/);
+    assert.throws(() => read(1, "a: 1", "a.properties"), /only in YAML/);
+  }
 });

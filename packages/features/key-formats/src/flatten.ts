@@ -3,7 +3,14 @@
 import { isAlias, isCollection, isMap, isScalar, isSeq, type Node, visit } from "yaml";
 import { byteLength } from "./bytes.ts";
 import { FormatError } from "./format-error.ts";
-import { BULK_KEYS, IMPORT_BYTES, MAX_TOKENS, TOO_MANY_BYTES, TOO_MANY_KEYS } from "./limits.ts";
+import {
+  BULK_KEYS,
+  IMPORT_BYTES,
+  MAX_TOKENS,
+  TOO_MANY_BYTES,
+  TOO_MANY_KEYS,
+  TOO_MANY_TOKENS,
+} from "./limits.ts";
 import { losesText, parseYaml } from "./yaml.ts";
 
 /** Includes the levels that aliases and merge keys add, so it also stops a cycle. */
@@ -38,8 +45,8 @@ function aliasTargets(root: Node): Map<Node, Node | undefined> {
 }
 
 /** @throws Error if the document is invalid, or exceeds a limit after its aliases are resolved. */
-export function flatten(text: string) {
-  const { contents, source, lineAt } = parseYaml(text);
+export function flatten(text: string, document?: number) {
+  const { contents, source, lineAt } = parseYaml(text, document);
   if (!isCollection(contents)) throw new FormatError("The file must be a mapping or a list.");
   const targets = aliasTargets(contents);
   const lineOf = (node: unknown) => lineAt((node as Node).range![0]);
@@ -50,7 +57,8 @@ export function flatten(text: string) {
   let [steps, bytes] = [0, 0];
 
   function countStep(): void {
-    if (++steps > MAX_TOKENS || lines.size > BULK_KEYS) throw new Error(TOO_MANY_KEYS);
+    if (lines.size > BULK_KEYS) throw new Error(TOO_MANY_KEYS);
+    if (++steps > MAX_TOKENS) throw new Error(TOO_MANY_TOKENS);
   }
 
   function resolve(written: unknown): unknown {

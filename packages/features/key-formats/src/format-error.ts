@@ -4,12 +4,37 @@ export class FormatError extends Error {}
 /** A valid file has more structure than flat keys and values. */
 export class StructureError extends FormatError {}
 
+const LISTED_DOCUMENTS = 100;
+
+/** A YAML file has several documents, and none of them is selected. */
+export class DocumentsError extends StructureError {
+  /** The line on which each document starts. */
+  readonly lines: readonly number[];
+
+  constructor(lines: readonly number[]) {
+    const listed = lines.slice(0, LISTED_DOCUMENTS);
+    const last =
+      lines.length > listed.length ? `${lines.length - listed.length} more` : listed.pop();
+    super(`Lines ${listed.join(", ")} and ${last} each start a YAML document.`);
+    this.lines = lines;
+  }
+}
+
+interface OptionNames {
+  /** Null if the file is already being flattened. */
+  readonly flatten: string | null;
+  readonly document: string;
+  readonly asKey: string;
+}
+
 /** Returns the error's message and the other ways to read the file, as the caller's interface names them. */
-export function withAdvice(error: Error, names: { flatten: string; asKey: string }): string {
+export function withAdvice(error: Error, names: OptionNames): string {
   const cause = error.cause instanceof FormatError ? error.cause : error;
   let { message } = error;
-  if (cause instanceof StructureError)
-    message += ` For a key per nested value of a single document, use ${names.flatten}.`;
+  if (cause instanceof DocumentsError)
+    message += ` To read one of them, use ${names.document}, from 1 to ${cause.lines.length}.`;
+  if (cause instanceof StructureError && names.flatten !== null)
+    message += ` For a key per nested value, use ${names.flatten}.`;
   if (cause instanceof FormatError)
     message += ` To store the whole file as one value, use ${names.asKey}.`;
   return message;

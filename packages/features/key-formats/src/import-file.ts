@@ -7,10 +7,18 @@ import { parseCsv } from "./csv.ts";
 import { INCOMPLETE_EXPORT } from "./export-file.ts";
 import { flatten } from "./flatten.ts";
 import { FormatError, StructureError } from "./format-error.ts";
-import { BULK_KEYS, MAX_TOKENS, TOO_LARGE, TOO_MANY_KEYS, VALUE_BYTES } from "./limits.ts";
+import {
+  BULK_KEYS,
+  MAX_TOKENS,
+  TOO_LARGE,
+  TOO_MANY_KEYS,
+  TOO_MANY_TOKENS,
+  VALUE_BYTES,
+} from "./limits.ts";
+import { isEnvFile, isSecretManifest } from "./secrets.ts";
 import { parseSettings } from "./settings.ts";
 import { layoutOf, type Rows, type SheetLayout, sheetItems } from "./sheet.ts";
-import { losesText, parseYaml } from "./yaml.ts";
+import { checkLines, hasMoreMatches, losesText, parseYaml } from "./yaml.ts";
 
 export interface ImportedEntry {
   readonly key: string;
@@ -32,6 +40,8 @@ export interface ImportFile {
   /** The flattened paths that produce no key, because their value is null. */
   readonly nulls?: readonly string[];
   readonly warnings?: readonly string[];
+  /** Set for a `.env` file or the manifest of a Secret. A plan masks all of its values. */
+  readonly holdsSecrets?: boolean;
 }
 
 export interface ReadOptions {
@@ -39,6 +49,8 @@ export interface ReadOptions {
   readonly format?: string | undefined;
   /** Creates a key for each nested value of YAML or JSON. */
   readonly flattens?: boolean;
+  /** Selects one document of a YAML file, counted from 1. */
+  readonly document?: number | undefined;
   /** Stores the file unparsed under this key. */
   readonly asKey?: string | undefined;
 }
@@ -64,7 +76,21 @@ export function parseImport(
   fileName: string,
   options: ReadOptions = {},
 ): ImportFile {
-  const { format = formatOf(fileName), flattens, asKey } = options;
+  const file = parseFile(bytes, fileName, options);
+  const holdsSecrets = options.format === "env" || isEnvFile(fileName) || describesSecret(file);
+  return { ...file, holdsSecrets };
+}
+
+function describesSecret({ items = [], origin }: ImportFile): boolean {
+  if (origin === "whole") return isSecretManifest(items[0]!["value"] as string);
+  return items.some(
+    (item) =>
+      item?.["key"] === "kind" && (item["value"] === "Secret" || item["value"] === "SecretList"),
+  );
+}
+
+function parseFile(bytes: Uint8Array, fileName: string, options: ReadOptions): ImportFile {
+  const { format = formatOf(fileName), flattens, asKey, document } = options;
   if (asKey !== undefined) {
     if (bytes.length > VALUE_BYTES) throw new Error(`The file ${TOO_LARGE}.`);
     return { items: [{ key: asKey, value: fromBytes(bytes) }], origin: "whole" };
@@ -76,7 +102,11 @@ export function parseImport(
       throw new Error(
         "The file is from an export that failed or was interrupted. Export it again.",
       );
-    if (flattens) return nestedItems(text, format);
+    const isYaml = /^(?:ya?ml)?$/.test(format) || (flattens && format === "txt");
+    if (document !== undefined && !isYaml)
+      throw new Error("A document can be selected only in YAML.");
+    if (flattens) return nestedItems(text, format, document);
+    if (document !== undefined) return yamlItems(text, document);
     if (format !== "properties" && format !== "env") return parseText(text, format);
     const isLatin1 = warnings.length > 0;
     const mapping = options.format || isLatin1 ? null : asMapping(text);
@@ -94,7 +124,7 @@ export function parseImport(
 function formatOf(fileName: string): string {
   const name = fileName.toLowerCase();
   const extension = /\.([ct]sv|txt|json|ya?ml|properties)$/.exec(name)?.[1];
-  return extension ?? (/\.env(?:\.[^/]*)?$/.test(name) ? "env" : "");
+  return extension ?? (isEnvFile(name) ? "env" : "");
 }
 
 function parseText(text: string, format: string): ImportFile {
@@ -105,11 +135,14 @@ function parseText(text: string, format: string): ImportFile {
   return isJson ? jsonItems(text) : yamlItems(text);
 }
 
-function nestedItems(text: string, format: string): ImportFile {
+function nestedItems(text: string, format: string, document?: number): ImportFile {
   if (/[ct]sv|properties|env/.test(format)) throw new Error("Only YAML and JSON can be flattened.");
+  if (format !== "json") return flatten(text, document);
+  parseJson(text);
   // Valid JSON is also YAML, whose parser keeps numbers as written and reports lines.
-  if (format === "json") parseJson(text);
-  return flatten(text);
+  // Indentation has no meaning in JSON, but would count toward the limit on tokens.
+  checkLines(text);
+  return flatten(text.replace(/\n[ \t]+/g, "\n"));
 }
 
 /**
@@ -197,7 +230,7 @@ function checkJsonTokens(text: string): void {
     if (char === "\\") at++;
     else if (char === '"') isQuoted = !isQuoted;
     else if (!isQuoted && ",[{".includes(char) && ++tokens > MAX_TOKENS)
-      throw new Error(TOO_MANY_KEYS);
+      throw new Error(TOO_MANY_TOKENS);
   }
 }
 
@@ -241,8 +274,11 @@ function jsonItems(text: string): ImportFile {
   return { items: members };
 }
 
-function yamlItems(text: string): ImportFile {
-  const { contents, source, lineAt } = parseYaml(text);
+function yamlItems(text: string, document?: number): ImportFile {
+  // Parsing takes far more time and memory than counting the lines that start an entry.
+  if (document === undefined && hasMoreMatches(text, /\n[^\s#:%.{}-]/g, BULK_KEYS))
+    throw new Error(TOO_MANY_KEYS);
+  const { contents, source, lineAt } = parseYaml(text, document);
   if (contents === null) throw new Error("The file is empty.");
   if (!isMap(contents))
     throw new (isScalar(contents) ? FormatError : StructureError)(

@@ -26,10 +26,10 @@ test("quoted values take about their size in memory", async () => {
 
 test("a file that could exhaust the heap is rejected", () => {
   for (const [name, text, message] of [
-    ["k.json", "[".repeat(MAX_TOKENS + 1), /limited to/],
+    ["k.json", "[".repeat(MAX_TOKENS + 1), /1000000 tokens/],
     ["k.json", `[{"key":"a","valueBase64":"${"AAAA".repeat(6 << 20)}"}]`, /Entry 1 .*16 MiB/],
     ["k.json", `{"a":"${"\\n".repeat(1e7)}"}`, /too large/],
-    ["k.yaml", "#\n".repeat(MAX_TOKENS), /limited to/],
+    ["k.yaml", "#\n".repeat(MAX_TOKENS), /1000000 tokens/],
     ["k.yaml", `a: |${"\n".repeat(4_000_001)}`, /4000000 lines/],
     ["k.yaml", `a: "${"x".repeat(VALUE_BYTES)}"`, /Line 1 .*16 MiB/],
     ["k.yaml", "[".repeat(200), /nested too deeply/],
@@ -40,7 +40,7 @@ test("a file that could exhaust the heap is rejected", () => {
 test("aliases cannot multiply a file beyond the limits", () => {
   for (const [leaf, level, message] of [
     ["x", "[*, *]", /50000 keys/],
-    ["{}", "{<<: [*, *]}", /50000 keys/],
+    ["{}", "{<<: [*, *]}", /1000000 tokens/],
     ["x".repeat(1 << 20), "[*, *]", /192 MiB/],
   ] as const) {
     const lines = Array.from(
@@ -49,4 +49,11 @@ test("aliases cannot multiply a file beyond the limits", () => {
     );
     assert.throws(() => parseImport(Buffer.from(lines.join("")), "-", { flattens: true }), message);
   }
+});
+
+test("the indentation of nested JSON does not count toward a limit", () => {
+  const service = { loadBalancer: { servers: [{ url: "a" }] } };
+  const services = Object.fromEntries(Array.from({ length: 25_000 }, (_, i) => [i, service]));
+  const bytes = Buffer.from(JSON.stringify({ services }, null, 2));
+  assert.equal(parseImport(bytes, "a.json", { flattens: true }).items!.length, 25_000);
 });

@@ -11,6 +11,7 @@ export const TOO_MANY_BYTES = `An import is limited to ${IMPORT_BYTES >> 20} MiB
 export const MAX_LINES = 4_000_000;
 /** Bounds a syntax tree. An entry has about ten tokens. */
 export const MAX_TOKENS = 20 * BULK_KEYS;
+export const TOO_MANY_TOKENS = `YAML and JSON are limited to ${MAX_TOKENS} tokens, such as names, values and punctuation. Split the file.`;
 /** Decoding a value takes many times its size in memory. etcd recommends requests of at most 10 MiB. */
 export const VALUE_BYTES = 16 << 20;
 export const TOO_LARGE = `has a value of more than ${VALUE_BYTES >> 20} MiB; split it`;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { containsSecret } from "./secrets.ts";
+import { FlattenedSecrets, isSecret } from "./secrets.ts";
 
 test("private keys, URLs with passwords and secret settings are found", () => {
   const keys = ["", "RSA ", "OPENSSH "].map((kind) => `-----BEGIN ${kind}PRIVATE KEY-----\nx`);
@@ -20,9 +20,16 @@ test("private keys, URLs with passwords and secret settings are found", () => {
     "- name: DB_PASSWORD\n  value: x",
     "a 1\n password x",
     "run --token x",
+    "run --pass x",
+    "DB_PASS=x",
+    "auth_pass x",
+    "API key: x",
+    '{"api":{"key":"x"}}',
+    "kind: Secret\ndata: {a: eA==}",
+    '{"kind":"Secret"}',
     [..."token=x"].join("\0"),
   ])
-    assert.ok(containsSecret(value), value);
+    assert.ok(isSecret("k", value), value);
 });
 
 test("ordinary values are not secrets", () => {
@@ -31,8 +38,41 @@ test("ordinary values are not secrets", () => {
     "ssh://git@host:22/a",
     "http://host:80/@a",
     "max_tokens: 5",
+    "# Pass the request on\nproxy_pass http://app;",
+    "kind: SecretStore",
+    "sort_key: a\nbypass: b",
     "Enter your password here",
     "auth: token\nport: 80",
   ])
-    assert.ok(!containsSecret(value), value);
+    assert.ok(!isSecret("k", value), value);
+});
+
+test("two-word names match across any separator, and short names match as whole words", () => {
+  const masked = `myapikeyid api/key api.key API__KEY private:key a/api/keys/0 DB_PASS DB_PASS_OLD dbPass
+    DBPass db.pass db/pass HTTP_PROXY_PASS MYSQL_PWD APP_KEY appKey RAILS_MASTER_KEY encrypt.key jwt/key HASH_SALT`;
+  for (const key of masked.split(/\s+/)) assert.ok(isSecret(key), key);
+  const visible =
+    "bypass sort_key SORT_KEY passenger a/passHostHeader api/keycloak app/key1 basalt key";
+  for (const key of visible.split(" ")) assert.ok(!isSecret(key), key);
+});
+
+test("a stored .env file is a secret, but a property with such a name is not", () => {
+  assert.ok(isSecret("a/prod.env", "A=b"));
+  assert.ok(!isSecret("app.env", "production") && !isSecret("a.env.d/b", "A=b"));
+});
+
+test("a flattened name, flag or kind identifies only its related keys", () => {
+  for (const [key, value, masked, visible] of [
+    ["env/1/name", "DB_PASS", "env/1/value", "env/10/value"],
+    ["env/1/name", "DB_PASS", "env/1/value/0", "env/1/valueFrom"],
+    ["0/ParameterKey", "DBPassword", "0/ParameterValue", "0/ParameterKey"],
+    ["args/9", "--password", "args/10", "args/11"],
+    ["items/0/kind", "Secret", "items/0/data/a", "items/1/data/a"],
+  ] as const) {
+    const secrets = new FlattenedSecrets();
+    for (const other of ["ConfigMap", "--port"]) secrets.observe(key, other);
+    assert.ok(!secrets.has(masked), key);
+    secrets.observe(key, value);
+    assert.deepEqual([secrets.has(masked), secrets.has(visible)], [true, false], key);
+  }
 });

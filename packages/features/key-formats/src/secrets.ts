@@ -2,10 +2,73 @@
 
 import { parseKubernetes } from "./kubernetes.ts";
 
-const SECRET_NAME = /secret|passw(?:or)?d|credential|token(?![a-z])|(?:private|api)[-_]?key/i;
+/** Also matches inside a longer word. */
+const LONG_NAME =
+  /secret|passw(?:or)?d|passphrase|credential|token(?![a-z])|(?:private|api)[-_]?key/i;
+/** Matches whole words, in a name whose words are separated by spaces or slashes. */
+const SHORT_NAME = RegExp(
+  [
+    /\b(?:pwd?|salt|pepper|dsn|pass phrase)\d*\b/,
+    // Excludes nginx's `proxy_pass`, and a leading verb, as in Traefik's `passHostHeader`.
+    /(?:^|\/)pass\d*(?:$|\/)|(?<!(?:^|\/)(?:proxy|fastcgi|uwsgi|grpc)) pass\d*\b/,
+    /(?:private|api)[ /]+keys?\d*\b/,
+    /\b(?:app|access|auth|master|encrypt(?:ion)?|sign(?:ing)?|hmac|jwt|licen[cs]e|stripe)[ /]*key\b/,
+  ]
+    .map(({ source }) => source)
+    .join("|"),
+  "i",
+);
 
+function isSecretName(name: string): boolean {
+  if (LONG_NAME.test(name)) return true;
+  return SHORT_NAME.test(name.replace(/[^a-zA-Z\d/]+|(?<=[a-zA-Z\d])(?=[A-Z][a-z])/g, " "));
+}
+
+/** Matches `.env`, `shop.env` and `.env.local`. */
+export const isEnvFile = (path: string): boolean =>
+  /\.env(?:\.|$)/i.test(path.slice(path.lastIndexOf("/") + 1));
+
+/** Whether YAML or JSON text describes a Kubernetes Secret. */
+export const isSecretManifest = (text: string): boolean =>
+  /\bkind[\\"']*\s*:[\s\\"']*Secret(?:List)?\b/.test(text);
+
+/** Whether plans and the console mask the value. Without a value, only the key is checked. */
 export function isSecret(key: string, value = ""): boolean {
-  return SECRET_NAME.test(key) || parseKubernetes(key, value)?.kind === "Secret";
+  return (
+    isSecretName(key) ||
+    // A property such as `app.env` is not a file.
+    (isEnvFile(key) && value.includes("=")) ||
+    parseKubernetes(key, value)?.kind === "Secret" ||
+    containsSecret(value)
+  );
+}
+
+/** Finds the secrets that only another key identifies, because a document was flattened. */
+export class FlattenedSecrets {
+  /** In lowercase, and with a final slash unless empty. Each covers a key and the keys below it. */
+  readonly #paths = new Set<string>();
+
+  /** Pass both the old and the new value, because the items of a list can move. */
+  observe(key: string, value: string): void {
+    const field = /(?:name|key|(?<![^/])(?:kind|\d+))$/i.exec(key);
+    if (field === null) return;
+    const start = key.slice(0, field.index).toLowerCase();
+    if (/kind/i.test(field[0])) {
+      if (value === "Secret") this.#paths.add(start);
+    } else if (/\d/.test(field[0])) {
+      // The arguments `[--password, x]`
+      if (/^-[\w.-]+$/.test(value) && isSecretName(value))
+        this.#paths.add(`${start}${Number(field[0]) + 1}/`);
+    } else if (isSecretName(value)) this.#paths.add(`${start}value/`);
+  }
+
+  has(key: string): boolean {
+    if (this.#paths.size === 0) return false;
+    const path = `${key.toLowerCase()}/`;
+    for (const { index } of path.matchAll(/(?<![^/])/g))
+      if (this.#paths.has(path.slice(0, index))) return true;
+    return false;
+  }
 }
 
 /** PEM, also inside base64 at each of its three alignments, and the formats of age and PuTTY. */
@@ -15,13 +78,19 @@ const PRIVATE_KEY =
 const URL_PASSWORD =
   /:\\?\/\\?\/[^\s/:"]*:(?:[^\s/@"]+|(?!\d+\/)[^\s@"]{1,128})@|:[^\s:@]+@(?:tcp|unix)\(/;
 
-/** Whether a value holds a private key, a URL with a password, or a setting that is named like a secret. */
-export function containsSecret(value: string): boolean {
+/** Whether a value holds a private key, a URL with a password, a Secret, or a setting that is named like a secret. */
+function containsSecret(value: string): boolean {
   // Without its zero bytes, ASCII text in UTF-16 also matches.
   const text = value.replace(/\0/g, "");
-  if (PRIVATE_KEY.test(text) || URL_PASSWORD.test(text)) return true;
+  if (PRIVATE_KEY.test(text) || URL_PASSWORD.test(text) || isSecretManifest(text)) return true;
+  let previous = "";
   for (const { 0: word, index } of text.matchAll(/[\w.-]+/g)) {
-    if (!SECRET_NAME.test(word)) continue;
+    // The two words of `api key` or `api: {key: x}` are one name.
+    const isNamed = isSecretName(/^key/i.test(word) ? `${previous} ${word}` : word);
+    previous = word;
+    if (!isNamed) continue;
+    // A line of prose can start with a short name, as in `# Pass the request on`.
+    const mayStartLine = LONG_NAME.test(word) || word.includes("_");
     const before = text.slice(Math.max(0, index - 128), index);
     const after = text.slice(index + word.length, index + word.length + 128);
     const isSetting =
@@ -30,7 +99,8 @@ export function containsSecret(value: string): boolean {
       // `<password>x`, and `name: PASSWORD` with the value in another field
       /(?:<(?:\w+:)?|(?:name|key)[\\"']*\s*[:=][\s\\"']*)$/i.test(before) ||
       // `--password x`, and `password x` or `password,x` at the start of a line
-      (/^[ \t,;]+\S/.test(after) && (word[0] === "-" || /(?:^|[\r\n])[ \t#]*$/.test(before)));
+      (/^[ \t,;]+\S/.test(after) &&
+        (word[0] === "-" || (mayStartLine && /(?:^|[\r\n])[ \t#]*$/.test(before))));
     if (isSetting) return true;
   }
   return false;

@@ -1,29 +1,48 @@
 /** Parses YAML in bounded memory. */
 
 import { Composer, CST, Lexer, LineCounter, Parser, type Scalar, visit } from "yaml";
-import { FormatError, StructureError } from "./format-error.ts";
-import {
-  BULK_KEYS,
-  MAX_LINES,
-  MAX_TOKENS,
-  TOO_LARGE,
-  TOO_MANY_KEYS,
-  VALUE_BYTES,
-} from "./limits.ts";
+import { DocumentsError, FormatError } from "./format-error.ts";
+import { MAX_LINES, MAX_TOKENS, TOO_LARGE, TOO_MANY_TOKENS, VALUE_BYTES } from "./limits.ts";
 
 const MAX_DEPTH = 100;
 
-function hasMoreMatches(text: string, pattern: RegExp, limit: number): boolean {
+export function hasMoreMatches(text: string, pattern: RegExp, limit: number): boolean {
   for (let count = 1; pattern.test(text); count++) if (count > limit) return true;
   return false;
 }
 
-/** @throws Error if the text is not one valid document, or exceeds a limit. */
-export function parseYaml(text: string) {
-  // Parsing takes far more time and memory than counting the lines that start an entry.
-  if (hasMoreMatches(text, /\n[^\s#:%.{}-]/g, BULK_KEYS)) throw new Error(TOO_MANY_KEYS);
+export function checkLines(text: string): void {
   if (hasMoreMatches(text, /\r\n?|\n/g, MAX_LINES))
-    throw new Error(`YAML is limited to ${MAX_LINES} lines. Use JSON.`);
+    throw new Error(`YAML is limited to ${MAX_LINES} lines. Use flat JSON.`);
+}
+
+/** Returns the tokens of one document, with its directives and its end marker. */
+function selectDocument(
+  stream: CST.Token[],
+  number: number | undefined,
+  lineAt: (offset: number) => number,
+): CST.Token[] {
+  const starts = stream.flatMap(({ type }, index) => (type === "document" ? [index] : []));
+  if (starts.length <= 1) {
+    if ((number ?? 1) !== 1)
+      throw new Error(`The file has no document ${number}. It is a single YAML document.`);
+    return stream;
+  }
+  if (number === undefined || starts[number - 1] === undefined)
+    throw new DocumentsError(starts.map((index) => lineAt(stream[index]!.offset)));
+  const start = starts[number - 1]!;
+  return [
+    ...stream.slice(starts[number - 2], start).filter(({ type }) => type === "directive"),
+    ...stream.slice(start, starts[number]).filter(({ type }) => type !== "directive"),
+  ];
+}
+
+/**
+ * @param documentNumber - selects a document, counted from 1. It is required if there are several.
+ * @throws Error if the document is invalid, or the text exceeds a limit.
+ */
+export function parseYaml(text: string, documentNumber?: number) {
+  checkLines(text);
   // YAML treats a lone CR as a line break, but the parser does not.
   const source = text.replace(/\r\n?/g, "\n");
   const lines = new LineCounter();
@@ -39,7 +58,7 @@ export function parseYaml(text: string) {
     const parser = new Parser(lines.addNewLine);
     let count = 0;
     for (const lexeme of new Lexer().lex(source)) {
-      if (++count > MAX_TOKENS) throw new Error(TOO_MANY_KEYS);
+      if (++count > MAX_TOKENS) throw new Error(TOO_MANY_TOKENS);
       if (lexeme.length > VALUE_BYTES)
         throw new Error(`Line ${lineAt(parser.offset)} ${TOO_LARGE}.`);
       if (parser.stack.length > MAX_DEPTH) throw invalid(parser.offset, "It is nested too deeply");
@@ -64,21 +83,21 @@ export function parseYaml(text: string) {
     token.end = [...(token.end ?? []), padding];
     token.source = stub;
   }
-  const stream = [...tokens()];
+  const all = [...tokens()];
+  for (const token of all) if (token.type === "error") throw invalid(token.offset, token.message);
+  const stream = selectDocument(all, documentNumber, lineAt);
   for (const token of stream) {
-    if (token.type === "error") throw invalid(token.offset, token.message);
     if (token.type === "document")
       CST.visit(token, ({ key, value }) => [key, value].forEach(extract));
   }
   // The failsafe schema keeps scalars such as 1.10, 007 and no as they are written.
   const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
-  const [document, second] = composer.compose(stream, true);
+  const [document] = composer.compose(stream, true);
   const [error] = document!.errors;
   if (error !== undefined) throw invalid(error.pos[0], error.message);
-  if (second !== undefined)
-    throw new StructureError(
-      `Lines ${lineAt(document!.range[0])} and ${lineAt(second.range[0])} each start a YAML document.`,
-    );
+  const range = document!.contents?.range;
+  if (documentNumber !== undefined && range?.[0] === range?.[1])
+    throw new Error(`Document ${documentNumber} is empty.`);
   visit(document!, {
     Scalar(_key, scalar) {
       if (scalar.type?.startsWith("QUOTE")) scalar.value = decoded.get(scalar.range![0]);

@@ -23,3 +23,15 @@ export function SafeText({ text, isMultiline = false, maxLength = 2000 }: SafeTe
     </bdi>
   );
 }
+
+/** Displays stored text on one line. If it does not fit, its start is cut off. */
+export function TextEnd({ text, maxLength }: { text: string; maxLength: number }) {
+  const start = text.length - maxLength;
+  const splitsPair = (text.codePointAt(start - 1) ?? 0) > 0xffff;
+  const shown = start > 0 ? `…${text.slice(splitsPair ? start + 1 : start)}` : text;
+  return (
+    <span class="truncate text-end">
+      <SafeText text={shown} maxLength={shown.length} />
+    </span>
+  );
+}

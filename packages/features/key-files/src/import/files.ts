@@ -1,6 +1,14 @@
 /** Reads files within the limits of an import. */
 
-import { closeSync, fstatSync, openSync, readdirSync, readlinkSync, readSync } from "node:fs";
+import {
+  closeSync,
+  fstatSync,
+  openSync,
+  readdirSync,
+  readlinkSync,
+  readSync,
+  realpathSync,
+} from "node:fs";
 import { bytesToText, textToBytes } from "@kvorum/base";
 import { fromBytes } from "@kvorum/key-formats/bytes";
 import type { ImportedEntry } from "@kvorum/key-formats/import-file";
@@ -74,11 +82,22 @@ function listMounted(directory: string, mounts: Map<string, string>) {
   return [...merged.values()];
 }
 
-/** Returns an entry for each file, and the relative paths that were skipped. */
+/** Whether the path resolves into the timestamped directory of a mounted ConfigMap or Secret. */
+export function isInVolume(path: string): boolean {
+  try {
+    return /\/\.\.\d/.test(realpathSync.native(rawPath(path)));
+  } catch (error) {
+    // `/dev/stdin` can link to a pipe or a deleted file, which has no path.
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return false;
+    throw error;
+  }
+}
+
+/** Returns an entry for each file, the relative paths that were skipped, and whether a volume was read. */
 export function readDirectory(root: string, prefix: string) {
   const mounts = new Map<string, string>();
   try {
-    return readTree(root, prefix, mounts);
+    return { ...readTree(root, prefix, mounts), holdsSecrets: mounts.size > 0 };
   } finally {
     // After an update, the kubelet deletes the old files, so a read fails or a listing is incomplete.
     checkUnchanged(mounts);

@@ -8,21 +8,25 @@ import {
   commandLine,
   connectionWords,
   defineRun,
+  hasValue,
   maxWriteBytes,
   offerOrApply,
+  type Pair,
   type Plan,
   printable,
   readKeys,
   readPlan,
   type Session,
+  skipOf,
   writeBytes,
 } from "@kvorum/feature-kit/command";
 import { toBytes } from "@kvorum/key-formats/bytes";
 import { CHOICES, DIFFERS_EXIT_CODE } from "../constants.ts";
-import { namingPrefix } from "../denied.ts";
+import { namingPermission, namingPrefix } from "../denied.ts";
 import { conflictsOf, pairsAt, type Value } from "./compare.ts";
 import { PruneGuard } from "./prune-guard.ts";
 import { readSource, type Source } from "./source.ts";
+import { SourceMask } from "./source-mask.ts";
 
 /** A plan shows at most this many lines of one value. */
 const VALUE_LINES = 40;
@@ -43,15 +47,22 @@ function checkFlags(flags: FlagSet): void {
   }
   if (flags.isChanged("as-key")) {
     if (flags.string("as-key") === "") throw badArguments("--as-key needs a name");
-    if (flags.bool("flatten") || flags.isChanged("format") || flags.isChanged("strip-prefix"))
-      throw badArguments("--as-key cannot be combined with --flatten, --format or --strip-prefix");
+    if (
+      flags.bool("flatten") ||
+      ["document", "format", "strip-prefix"].some((name) => flags.isChanged(name))
+    )
+      throw badArguments(
+        "--as-key cannot be combined with --flatten, --document, --format or --strip-prefix",
+      );
   }
   if (flags.bool("prune") && !flags.string("prefix").endsWith("/"))
     throw badArguments("--prune needs a --prefix that ends with a slash");
   if (flags.bool("check") && (flags.bool("apply") || flags.isChanged("plan-revision")))
     throw badArguments("--check cannot be combined with --apply or --plan-revision");
-  if (flags.isChanged("plan-revision") && flags.counter("plan-revision") < 1)
-    throw badArguments("--plan-revision must be at least 1");
+  for (const name of ["plan-revision", "document"]) {
+    if (flags.isChanged(name) && flags.counter(name) < 1)
+      throw badArguments(`--${name} must be at least 1`);
+  }
 }
 
 async function importKeys(session: Session, source: Source): Promise<number> {
@@ -77,7 +88,12 @@ async function importKeys(session: Session, source: Source): Promise<number> {
       error instanceof ClientError && (error.code === "Compacted" || error.code === "FutureRev");
     if (isStale) throw stale("the cluster's history does not contain the plan's revision");
     const access = flags.bool("apply") ? "read and write" : "read";
-    throw namingPrefix(error, flags.string("prefix") || commonPrefix(source), access);
+    const prefix = flags.string("prefix") || commonPrefix(source);
+    if (prefix !== "") throw namingPrefix(error, prefix, access);
+    throw namingPermission(
+      error,
+      `${access} each key of the source. Check whether --prefix is missing`,
+    );
   }
 }
 
@@ -107,6 +123,7 @@ function importLine({ args, flags }: Session, more: readonly string[]): string {
   );
   return commandLine("import", args[0]!, [
     ...texts.flatMap((name) => [`--${name}`, flags.string(name)]),
+    ...(flags.isChanged("document") ? ["--document", `${flags.counter("document")}`] : []),
     ...bools.map((name) => `--${name}`),
     ...more,
   ]);
@@ -120,7 +137,10 @@ async function planAndApply(session: Session, source: Source, connection: readon
   const planRevision = flags.counter("plan-revision") || revision;
   const pruned = flags.bool("prune") ? flags.string("prefix") : null;
   const masksSecrets = !flags.bool("show-secrets");
-  const pairs = pairsAt(client, source, pruned, planRevision);
+  if (source.isEmptyPipe && !flags.bool("check"))
+    await rejectOverwrite(source, pairsAt(client, source, null, planRevision));
+  const sourceMask = new SourceMask(source);
+  const pairs = sourceMask.apply(pairsAt(client, source, pruned, planRevision));
   const guard = pruned === null ? null : new PruneGuard(pruned);
   const plan = await readPlan(session, guard?.observe(pairs) ?? pairs, {
     command: "import",
@@ -145,7 +165,7 @@ async function planAndApply(session: Session, source: Source, connection: readon
   const applyCommand = importLine(session, [...pin, "--apply", ...connection]);
   requireReview(session, guard?.warning(), plan, applyCommand);
   const mask = masksSecrets ? ["--mask-secrets"] : [];
-  if (flags.bool("no-values")) mask.push("--no-values");
+  if (flags.bool("no-values") || (masksSecrets && sourceMask.isUsed)) mask.push("--no-values");
   const exitCode = await offerOrApply(session, client, plan, {
     valuesOf: async (steps) => steps.map((step) => step.source),
     applyCommand,
@@ -162,6 +182,15 @@ async function planAndApply(session: Session, source: Source, connection: readon
   if (session.args[0] === "-" && !applies && !matches)
     session.note("Pipe the same input into that command.");
   return exitCode;
+}
+
+/** An empty pipe may create a key, but must not replace a value. */
+async function rejectOverwrite({ name }: Source, pairs: AsyncIterable<Pair<Value>>): Promise<void> {
+  for await (const pair of pairs) {
+    if (!pair.current || hasValue(pair.current, pair.wanted) || skipOf(pair)) continue;
+    const message = `${name} is empty, so the value of "${bytesToText(pair.key)}" was not replaced. To store an empty value, import an empty file, such as /dev/null.`;
+    throw new CommandError(ExitCode.Error, printable(message));
+  }
 }
 
 /** If there is a warning, prints it with the plan, and allows only the plan's pinned command to write. */
@@ -202,8 +231,7 @@ async function undoScope(session: Session, client: Client, { groups }: Plan<Valu
       if (!(error instanceof ClientError && error.code === "PermissionDenied")) throw error;
     }
   }
-  session.note(
-    `To undo this import, a user needs permission to read the whole prefix "${common}".`,
-  );
+  const scope = common === "" ? "all keys" : `the whole prefix "${common}"`;
+  session.note(`To undo this import, a user needs permission to read ${scope}.`);
   return { key: common, flags: ["--prefix"] };
 }

@@ -9,10 +9,10 @@ import { withAdvice } from "@kvorum/key-formats/format-error";
 import { entriesOf, type ImportedEntry, parseImport } from "@kvorum/key-formats/import-file";
 import { IMPORT_BYTES } from "@kvorum/key-formats/limits";
 import { dataRows, isFilled, layoutOf, type Rows } from "@kvorum/key-formats/sheet";
-import { checkSize, readDirectory, readFile } from "./files.ts";
+import { checkSize, isInVolume, readDirectory, readFile } from "./files.ts";
 
 const DIGEST_CHARS = 24;
-const FLAG_NAMES = { flatten: "--flatten", asKey: "--as-key NAME" };
+const FLAG_NAMES = { document: "--document N", asKey: "--as-key NAME" };
 
 export interface Source {
   readonly name: string;
@@ -23,11 +23,16 @@ export interface Source {
   /** The keys that `--flatten` omits, because their value is null. */
   readonly nulls: readonly string[];
   readonly warnings: readonly string[];
+  /** Set for a `.env` file, a Kubernetes volume or the manifest of a Secret. */
+  readonly holdsSecrets: boolean;
+  /** Whether standard input or another pipe had no data, as after a failure of its writer. */
+  readonly isEmptyPipe: boolean;
   /** Covers the parsed entries, so that a checkout with other line endings has the same digest. */
   readonly digest: string;
 }
 
-interface Contents extends Pick<Source, "skipped" | "nulls"> {
+interface Contents extends Pick<Source, "skipped" | "nulls" | "holdsSecrets"> {
+  readonly isEmptyPipe?: boolean;
   readonly entries: ImportedEntry[];
   /** `--prefix`, or its default for this source. */
   readonly prefix: string;
@@ -52,12 +57,15 @@ export function readSource(path: string, flags: FlagSet, terminal: Terminal): So
       skipped,
       nulls,
       warnings,
+      holdsSecrets: contents.holdsSecrets || (path !== "-" && isInVolume(path)),
+      isEmptyPipe: contents.isEmptyPipe === true,
       digest: hash.digest("hex").slice(0, DIGEST_CHARS),
     };
   } catch (error) {
+    const flatten = flags.bool("flatten") ? null : "--flatten";
     throw new CommandError(
       ExitCode.Error,
-      printable(`${name}: ${withAdvice(error as Error, FLAG_NAMES)}`),
+      printable(`${name}: ${withAdvice(error as Error, { ...FLAG_NAMES, flatten })}`),
       error,
     );
   }
@@ -69,10 +77,11 @@ function readContents(
   terminal: Terminal,
   warnings: string[],
 ): Contents {
-  if (path !== "-" && statSync(path).isDirectory()) {
+  const stats = path === "-" ? null : statSync(path);
+  if (stats?.isDirectory()) {
     const flag = flags.bool("flatten")
       ? "flatten"
-      : ["format", "as-key"].find((name) => flags.isChanged(name));
+      : ["format", "as-key", "document"].find((name) => flags.isChanged(name));
     if (flag)
       throw new Error(`--${flag} does not apply to a directory, in which each file is one value.`);
     const prefix = flags.string("prefix");
@@ -80,7 +89,8 @@ function readContents(
   }
   const bytes = path === "-" ? terminal.readInput(IMPORT_BYTES) : readFile(path);
   checkSize(bytes.length);
-  return parse(bytes, path, flags, warnings);
+  const isEmptyPipe = bytes.length === 0 && (stats === null || stats.isFIFO());
+  return { ...parse(bytes, path, flags, warnings), isEmptyPipe };
 }
 
 /** Removes `stripped`, which follows the added prefix, from each key. */
@@ -98,14 +108,25 @@ function stripPrefix(contents: Contents, stripped: string): Contents {
     );
   });
   const skipped = contents.skipped.flatMap((path) => strip(path, ""));
-  return { prefix, entries, skipped, nulls: contents.nulls.flatMap((key) => strip(key, prefix)) };
+  return {
+    ...contents,
+    entries,
+    skipped,
+    nulls: contents.nulls.flatMap((key) => strip(key, prefix)),
+  };
 }
 
 function parse(bytes: Uint8Array, path: string, flags: FlagSet, warnings: string[]): Contents {
   const [format, asKey, prefix] = ["format", "as-key", "prefix"].map((name) =>
     flags.isChanged(name) ? flags.string(name) : undefined,
   );
-  const file = parseImport(bytes, path, { format, asKey, flattens: flags.bool("flatten") });
+  const document = flags.counter("document") || undefined;
+  const file = parseImport(bytes, path, {
+    format,
+    asKey,
+    document,
+    flattens: flags.bool("flatten"),
+  });
   warnings.push(...(file.warnings ?? []));
   const valueless = (["import", "skip"] as const).find(
     (one) => one === flags.string("empty-values"),
@@ -127,7 +148,7 @@ function parse(bytes: Uint8Array, path: string, flags: FlagSet, warnings: string
   );
   const added = prefix ?? (file.origin === "consul" ? CONSUL_PREFIX : "");
   const nulls = (file.nulls ?? []).map((key) => added + key);
-  return { entries, skipped: [], nulls, prefix: added };
+  return { entries, skipped: [], nulls, prefix: added, holdsSecrets: file.holdsSecrets === true };
 }
 
 function ambiguityOf(rows: Rows): string {

@@ -3,7 +3,7 @@
 import { bytesToText, equalBytes } from "@kvorum/base";
 import { count } from "@kvorum/command-kit";
 import { splitHeader } from "@kvorum/key-formats/consul";
-import { containsSecret, isSecret } from "@kvorum/key-formats/secrets";
+import { isSecret } from "@kvorum/key-formats/secrets";
 import type { mvccpb } from "@kvorum/proto";
 import { diffLines } from "./line-diff.ts";
 import type { Session } from "./session.ts";
@@ -29,6 +29,8 @@ export interface Pair<Source> {
   readonly source: Source;
   /** One of the plan's `skips`, if the key must not be written. */
   readonly skip?: string | undefined;
+  /** Masks the values for this reason, even if they do not look like secrets. */
+  readonly maskReason?: string | undefined;
 }
 
 export interface Step<Source> {
@@ -154,13 +156,14 @@ export async function readPlan<Source>(
 }
 
 function diffOf(
-  { key, wanted, current }: Pair<unknown>,
+  { key, wanted, current, maskReason }: Pair<unknown>,
   masksSecrets: boolean,
   maxLines: number,
 ): string[] {
   if (maxLines === 0) return [];
+  if (masksSecrets && maskReason) return [`(the value is masked, because ${maskReason})`];
   const before = current?.value ?? null;
-  const looksSecret = (text: string) => isSecret(bytesToText(key), text) || containsSecret(text);
+  const looksSecret = (text: string) => isSecret(bytesToText(key), text);
   if (masksSecrets && [before, wanted].some((value) => value && looksSecret(bytesToText(value))))
     return ["(the value is masked, because it looks like a secret)"];
   const lines = diffLines(before, wanted);

@@ -8,7 +8,7 @@ import type { Change } from "../../api/types.ts";
 import { formatBytes, formatCount, formatNumber } from "../../text/format.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Icon } from "../../ui/icon.tsx";
-import { SafeText } from "../../ui/safe-text.tsx";
+import { SafeText, TextEnd } from "../../ui/safe-text.tsx";
 import { indexAfterKey, VirtualList } from "../../ui/virtual-list.tsx";
 import { delimiter } from "../keys/data/location.ts";
 import { sizeOf } from "../keys/data/store.ts";
@@ -121,7 +121,7 @@ function ChangeCells({ change }: { change: Change }) {
     <>
       <ChangeBadge change={change} />
       <span class="feed-key truncate">
-        <SafeText text={change.key} maxLength={200} />
+        <TextEnd text={change.key} maxLength={200} />
       </span>
       <span class="feed-extra truncate mono muted">
         <SafeText text={previewOf(change)} maxLength={200} />
@@ -151,8 +151,8 @@ function GroupCells({ revision }: { revision: Revision }) {
         <Icon icon={ChevronRight} size={14} />
         <b>{count}</b>
         {prefix && " under "}
-        <SafeText text={prefix} maxLength={200} />{" "}
-        <span class="muted">
+        <TextEnd text={prefix} maxLength={200} />{" "}
+        <span class="muted truncate">
           <SafeText text={names.join(", ")} maxLength={200} />
         </span>
       </span>

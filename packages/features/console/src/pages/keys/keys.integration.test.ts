@@ -247,6 +247,49 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     assert.deepEqual(await stored("nested/"), { "nested/db/hosts/0": "a", "nested/file": text });
   });
 
+  test("one YAML document is imported into the selected folder, and a Secret stays masked", async (t) => {
+    await fixture.put({ "profile/kind": "Secret" });
+    const page = await fixture.open(t, "keys?prefix=profile/");
+    await choose(page, "More actions", "Import keys");
+    const buffer = Buffer.from("a: 1\n---\nkind: Secret\ndata: {b: hunter}");
+    await page
+      .getByLabel("File to import")
+      .setInputFiles({ name: "a.yml", mimeType: "text/yaml", buffer });
+    await shows(page, "Lines 1 and 2 each start");
+    await page.getByLabel("Document").fill("2");
+    await page.getByLabel("Read as").selectOption({ label: "Nested YAML or JSON" });
+    assert.equal(await page.getByLabel("Prefix to add").inputValue(), "");
+    await button(page, "Use profile/").click();
+    await shows(page, "profile/data/b");
+    await button(page, "Reveal").waitFor();
+    await assertAccessible(page);
+    await submit(page, "Import");
+    assert.deepEqual(await stored("profile/"), {
+      "profile/data/b": "hunter",
+      "profile/kind": "Secret",
+    });
+    await button(page, "Undo").click();
+    await button(page, "Reveal").waitFor();
+  });
+
+  test("a URL's password is masked, and the Changes page shows the end of a long key", async (t) => {
+    const url = "postgres://shop:hunter3@db";
+    const key = `long/${"x".repeat(300)}-end`;
+    await fixture.put({ "long/map": kubernetesObject("ConfigMap", "map", {}, { url }) });
+    await fixture.put({ [key]: url });
+    const page = await fixture.open(t, "keys");
+    for (const query of [key, "long/map", `${key}&tab=history`]) {
+      await page.goto(fixture.url(`keys?key=${query}`));
+      await button(page, "Reveal").click();
+      await shows(page, url);
+    }
+    await page.getByRole("link", { name: "Changes" }).click();
+    const cell = page.locator(".feed-key", { hasText: "x-end" });
+    const [outer, text] = [(await cell.boundingBox())!, (await cell.locator("bdi").boundingBox())!];
+    assert.ok(text.x < outer.x && text.x + text.width <= outer.x + outer.width + 1);
+    assert.doesNotMatch(await page.content(), /hunter3/);
+  });
+
   test("any two revisions are compared, and a key or a prefix is restored", async (t) => {
     const first = await fixture.put({ "past/a": "first", "past/b": "b" });
     await fixture.put({ "past/a": "second", "past/c": "c" });

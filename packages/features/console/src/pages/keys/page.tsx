@@ -72,11 +72,12 @@ export function Page() {
   const { data: hasV2 } = useResource(hasV2Keys, []);
   const isV3 = v2 === undefined;
   const canCreate = isV3 && revision === undefined && canWriteAny();
-  const create = () => createKey(prefix ?? ancestorsOf(key ?? "", delimiter()).at(-1) ?? "");
+  const folder = prefix ?? ancestorsOf(key ?? "", delimiter()).at(-1) ?? "";
+  const create = () => createKey(folder);
   const browsePast = () => setParams({ revision: storeRevision.value });
   const canBrowsePast = isV3 && revision === undefined && summary !== undefined;
   const menu = [
-    canCreate && { title: "Import keys", icon: Upload, run: importKeys },
+    canCreate && { title: "Import keys", icon: Upload, run: () => importKeys(folder) },
     isV3 && {
       title: "Show space by prefix",
       icon: ChartBar,
@@ -162,7 +163,7 @@ function NoKeys() {
       <Button variant="primary" onClick={() => createKey("")}>
         Create a key
       </Button>
-      <Button onClick={importKeys}>Import a file</Button>
+      <Button onClick={() => importKeys("")}>Import a file</Button>
     </>
   );
   return (

@@ -42,6 +42,7 @@ export function ValuePanel({
       view === "object" ? "" : (yaml?.jsonToYaml(value) ?? displayText(value, view, hexWidth)),
     [value, view, yaml],
   );
+  const isMasked = useMemo(() => isSecret(key, value), [key, value]);
   const provider = encryptionProvider(value);
   return (
     <div class="stack value-panel">
@@ -70,7 +71,7 @@ export function ValuePanel({
       {view === "object" ? (
         <KubernetesView object={object!} />
       ) : (
-        <Masked isMasked={isSecret(key, value)}>
+        <Masked isMasked={isMasked}>
           {object && view === "yaml" ? (
             <ObjectYaml
               value={value}

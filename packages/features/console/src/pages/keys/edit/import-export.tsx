@@ -1,14 +1,17 @@
-import { CONSUL_PREFIX, splitHeader, storedValue } from "@kvorum/key-formats/consul";
+import { bareValue, CONSUL_PREFIX, splitHeader, storedValue } from "@kvorum/key-formats/consul";
 import { formatExport } from "@kvorum/key-formats/export-file";
-import { withAdvice } from "@kvorum/key-formats/format-error";
+import { DocumentsError, withAdvice } from "@kvorum/key-formats/format-error";
 import type { ImportChoices, ImportFile } from "@kvorum/key-formats/import-file";
 import { IMPORT_BYTES } from "@kvorum/key-formats/limits";
+import { FlattenedSecrets } from "@kvorum/key-formats/secrets";
 import { useState } from "preact/hooks";
 import { useResource } from "../../../api/hooks.ts";
 import { formatCount } from "../../../text/format.ts";
 import { visible } from "../../../text/visible.ts";
+import { Button } from "../../../ui/button.tsx";
 import { openDialog } from "../../../ui/dialog.tsx";
 import { Checkbox, SelectField, TextField } from "../../../ui/fields.tsx";
+import { TextEnd } from "../../../ui/safe-text.tsx";
 import { ErrorState } from "../../../ui/states.tsx";
 import { toast, toastError } from "../../../ui/toast.tsx";
 import { download } from "../../../ui/transfer.ts";
@@ -35,8 +38,9 @@ export function exportKeys(prefix: string, revision: number | undefined): void {
   }, toastError);
 }
 
-export function importKeys(): void {
-  openDialog(<ImportDialog />);
+/** @param folder - the selected folder, which the dialog offers as the prefix. */
+export function importKeys(folder: string): void {
+  openDialog(<ImportDialog folder={folder} />);
 }
 
 const FORMATS = {
@@ -51,17 +55,21 @@ const FORMATS = {
 };
 const LISTED_NULLS = 20;
 
-function throwWithAdvice(cause: Error): never {
-  const names = { flatten: `"${FORMATS.flatten}"`, asKey: `"${FORMATS.whole}"` };
+function throwWithAdvice(cause: Error, format?: string): never {
+  const flatten = format === "flatten" ? null : `"${FORMATS.flatten}"`;
+  const names = { flatten, document: '"Document"', asKey: `"${FORMATS.whole}"` };
   throw new Error(withAdvice(cause, names), { cause });
 }
 
-async function readImport(file: File, format: string): Promise<ImportFile> {
+async function readImport(file: File, format: string, document: string): Promise<ImportFile> {
   if (file.size > IMPORT_BYTES) throw tooLarge();
   const { parseImport } = await import("@kvorum/key-formats/import-file");
   // The key of a whole file is passed as the prefix, so that typing it does not read the file again.
   const options = { auto: {}, flatten: { flattens: true }, whole: { asKey: "" } }[format];
-  return parseImport(new Uint8Array(await file.arrayBuffer()), file.name, options ?? { format });
+  return parseImport(new Uint8Array(await file.arrayBuffer()), file.name, {
+    ...(options ?? { format }),
+    document: document === "" ? undefined : Number(document),
+  });
 }
 
 async function planImport(
@@ -118,21 +126,38 @@ async function planImport(
     leased > 0 &&
       `Leases are not imported, so ${formatCount(leased, "key")} will no longer expire.`,
   ];
-  return { steps, notes: notes.filter((note) => note !== false) };
+  const secrets = new FlattenedSecrets();
+  for (const entry of [...entries, ...existing.values()])
+    secrets.observe(entry.key, bareValue(entry));
+  const masks = (key: string) => file.holdsSecrets || secrets.has(key);
+  return { steps, masks, notes: notes.filter((note) => note !== false) };
 }
 
-function ImportDialog() {
+function ImportDialog({ folder }: { folder: string }) {
   const [file, setFile] = useState<File | undefined>();
   const [overwrites, setOverwrites] = useState(true);
   const [choices, setChoices] = useState<ImportChoices>({});
   const [format, setFormat] = useState("auto");
   const [name, setName] = useState("");
+  const [document, setDocument] = useState("");
   const { data, error } = useResource(
-    async () => file && (await readImport(file, format).catch(throwWithAdvice)),
-    [file, format],
+    async () =>
+      file &&
+      (await readImport(file, format, document).catch((cause) => throwWithAdvice(cause, format))),
+    [file, format, document],
   );
   const root = data?.origin === "consul" && !choices.isPlain ? CONSUL_PREFIX : "";
   const prefix = name ? root + name : undefined;
+  const offered = folder.startsWith(root) ? folder.slice(root.length) : "";
+  const fileName = format === "whole" ? (file?.name ?? "") : "";
+  // After a document is selected, its field stays, also while the user clears it to type another number.
+  const [isDocumentEdited, setDocumentEdited] = useState(false);
+  const hasDocuments =
+    isDocumentEdited || (error instanceof Error && error.cause instanceof DocumentsError);
+  const resetDocument = () => {
+    setDocument("");
+    setDocumentEdited(false);
+  };
   return (
     <PlanDialog
       title="Import keys"
@@ -154,6 +179,7 @@ function ImportDialog() {
         onChange={(event) => {
           setFile(event.currentTarget.files?.[0]);
           setChoices({});
+          resetDocument();
         }}
       />
       <div class="sheet-fields">
@@ -161,13 +187,34 @@ function ImportDialog() {
           label="Read as"
           options={Object.entries(FORMATS).map(([value, title]) => ({ value, title }))}
           value={format}
-          onValue={setFormat}
+          onValue={(value) => {
+            setFormat(value);
+            if (!["auto", "flatten", "yaml"].includes(value)) resetDocument();
+          }}
         />
+        {hasDocuments && (
+          <TextField
+            label="Document"
+            type="number"
+            value={document}
+            onValue={(value) => {
+              setDocument(value);
+              setDocumentEdited(true);
+            }}
+          />
+        )}
         <TextField
           label={format === "whole" ? "Key name" : "Prefix to add"}
           isMono
           value={name}
           onValue={setName}
+          hint={
+            offered !== "" && (
+              <Button isSmall onClick={() => setName(offered + fileName)}>
+                Use <TextEnd text={folder} maxLength={200} />
+              </Button>
+            )
+          }
         />
       </div>
       <ErrorState error={error} />

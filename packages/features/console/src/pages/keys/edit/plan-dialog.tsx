@@ -39,11 +39,11 @@ export function openPlanDialog(props: PlanDialogProps): void {
   openDialog(<PlanDialog {...props} />);
 }
 
-function undo(steps: readonly Step[]): void {
+function undo(steps: readonly Step[], masks: Plan["masks"]): void {
   openPlanDialog({
     title: "Undo",
     submitLabel: "Undo",
-    plan: (signal) => withoutExpiredLeases(steps, signal),
+    plan: async (signal) => ({ ...(await withoutExpiredLeases(steps, signal)), masks }),
   });
 }
 
@@ -85,7 +85,7 @@ export function PlanDialog(props: PlanDialogProps) {
       throw new Error(`Applied ${done}. ${(cause as Error).message}`, { cause });
     } finally {
       setProgress(null);
-      const action = { label: "Undo", run: () => undo(applied) };
+      const action = { label: "Undo", run: () => undo(applied, plan.data?.masks) };
       if (applied.length > 0)
         toast(`Changed ${formatCount(applied.flat().length, "key")}`, { action });
     }
@@ -149,7 +149,12 @@ function Preview({ plan, changes }: { plan: Plan; changes: readonly PlannedChang
       {changes.length > 0 && (
         <div class="preview">
           {shown.map((change) => (
-            <PreviewRow key={change.key} change={change} isOpen={changes.length === 1} />
+            <PreviewRow
+              key={change.key}
+              change={change}
+              isOpen={changes.length === 1}
+              isMasked={plan.masks?.(change.key) === true}
+            />
           ))}
           {changes.length > shown.length && (
             <p class="muted">and {formatNumber(changes.length - shown.length)} more</p>
@@ -160,7 +165,7 @@ function Preview({ plan, changes }: { plan: Plan; changes: readonly PlannedChang
   );
 }
 
-function PreviewRow(props: { change: PlannedChange; isOpen: boolean }) {
+function PreviewRow(props: { change: PlannedChange; isOpen: boolean; isMasked: boolean }) {
   const { key, before, after } = props.change;
   const kind = kindOf(props.change);
   const [isOpen, setOpen] = useState(props.isOpen);
@@ -172,7 +177,14 @@ function PreviewRow(props: { change: PlannedChange; isOpen: boolean }) {
           <SafeText text={key} />
         </span>
       </summary>
-      {isOpen && <ValueDiff name={key} before={before?.value} after={after?.value} />}
+      {isOpen && (
+        <ValueDiff
+          name={key}
+          before={before?.value}
+          after={after?.value}
+          isMasked={props.isMasked}
+        />
+      )}
     </details>
   );
 }

@@ -1,4 +1,6 @@
 import type { KubernetesObject, Pairs } from "@kvorum/key-formats/kubernetes";
+import { isSecret } from "@kvorum/key-formats/secrets";
+import { useMemo } from "preact/hooks";
 import { Badge } from "../../../ui/badge.tsx";
 import { Facts } from "../../../ui/layout.tsx";
 import { SafeText } from "../../../ui/safe-text.tsx";
@@ -42,18 +44,22 @@ export function KubernetesView({ object }: { object: KubernetesObject }) {
 }
 
 function PairList({ title, pairs, isMasked }: { title: string; pairs: Pairs; isMasked: boolean }) {
+  const masks = useMemo(
+    () => pairs.map(([name, value]) => isMasked || isSecret(name, value)),
+    [pairs, isMasked],
+  );
   if (pairs.length === 0) return null;
   return (
     <section class="stack">
       <h3>{title}</h3>
       <dl class="pairs mono">
-        {pairs.map(([name, value]) => (
+        {pairs.map(([name, value], index) => (
           <div key={name}>
             <dt class="muted">
               <SafeText text={name} />
             </dt>
             <dd>
-              <Masked isMasked={isMasked} isInline>
+              <Masked isMasked={masks[index]!} isInline>
                 <SafeText text={value} isMultiline maxLength={20_000} />
               </Masked>
             </dd>

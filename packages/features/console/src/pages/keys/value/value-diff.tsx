@@ -20,9 +20,11 @@ export interface ValueDiffProps {
   /** Undefined if the key does not exist. */
   before: string | undefined;
   after: string | undefined;
+  /** Masks the values even if they do not look like secrets. */
+  isMasked?: boolean | undefined;
 }
 
-export function ValueDiff({ name, before, after }: ValueDiffProps) {
+export function ValueDiff({ name, before, after, isMasked }: ValueDiffProps) {
   const [old, next] = [splitHeader(name, before), splitHeader(name, after)];
   return (
     <>
@@ -35,12 +37,16 @@ export function ValueDiff({ name, before, after }: ValueDiffProps) {
             >{`Consul ${field}: ${old[field] || "none"} → ${next[field] || "none"}`}</p>
           ),
       )}
-      <ContentDiff name={name} before={old.value} after={next.value} />
+      <ContentDiff name={name} before={old.value} after={next.value} isMasked={isMasked} />
     </>
   );
 }
 
-function ContentDiff({ name, before = "", after = "" }: ValueDiffProps) {
+function ContentDiff({ name, before = "", after = "", isMasked }: ValueDiffProps) {
+  const looksSecret = useMemo(
+    () => isSecret(name, before) || isSecret(name, after),
+    [name, before, after],
+  );
   const isKubernetes = useMemo(
     () =>
       before + after !== "" &&
@@ -53,7 +59,7 @@ function ContentDiff({ name, before = "", after = "" }: ValueDiffProps) {
   );
   if (isKubernetes && yaml === undefined && error === undefined) return <Loading />;
   return (
-    <Masked key={name} isMasked={isSecret(name, before) || isSecret(name, after)}>
+    <Masked key={name} isMasked={isMasked || looksSecret}>
       <ErrorState error={error} />
       {yaml?.warning && <Notice tone="warning">{yaml.warning}</Notice>}
       <Lines before={yaml?.before ?? before} after={yaml?.after ?? after} />
