@@ -3,10 +3,16 @@
  * backpressure.
  */
 
-import { EMPTY_BYTES } from "@kvorum/base";
+import { EMPTY_BYTES, readUint32 } from "@kvorum/base";
 import { copyBytes, uninitialized } from "./byte-copy.ts";
 
+/** A message starts with a flag byte and its length in 32 bits. */
+const MESSAGE_PREFIX_BYTES = 5;
+
 export class Outbox {
+  readonly #holdsMessages: boolean;
+  /** The unsent bytes of the first message, or 0 if its prefix has not been read. */
+  #messageBytes = 0;
   #bytes: Uint8Array = EMPTY_BYTES;
   #start = 0;
   #end = 0;
@@ -14,6 +20,11 @@ export class Outbox {
   ending: OutboxEnding = null;
   /** When bytes were last sent or first queued. Used for the stall timeout. */
   progressMs = 0;
+
+  /** @param holdsMessages - the bytes are gRPC messages, and start with the prefix of one. */
+  constructor(holdsMessages: boolean) {
+    this.#holdsMessages = holdsMessages;
+  }
 
   get length(): number {
     return this.#end - this.#start;
@@ -63,10 +74,22 @@ export class Outbox {
     this.#end += bytesCount;
   }
 
-  /** Moves the first `bytesCount` bytes to `target[offset...]`. */
+  /**
+   * Returns how many bytes the next DATA frame may take from a non-empty outbox. Each message starts
+   * a new frame, as in grpc-go, because Erlang's eetcd decodes only one message per frame. The
+   * boundaries are read from the queued prefixes, so they take no memory.
+   */
+  nextFrameBytes(): number {
+    if (!this.#holdsMessages) return this.length;
+    this.#messageBytes ||= MESSAGE_PREFIX_BYTES + readUint32(this.#bytes, this.#start + 1);
+    return Math.min(this.#messageBytes, this.length);
+  }
+
+  /** Moves the first `bytesCount` bytes, at most `nextFrameBytes()`, to `target[offset...]`. */
   moveTo(target: Uint8Array, offset: number, bytesCount: number): void {
     copyBytes(this.#bytes.subarray(this.#start, this.#start + bytesCount), target, offset);
     this.#start += bytesCount;
+    if (this.#holdsMessages) this.#messageBytes -= bytesCount;
   }
 }
 

@@ -131,7 +131,7 @@ export class SendFlow {
   // ---- Bytes.
 
   /**
-   * Sends the concatenation of three parts, in a single frame if it fits. All parts are copied
+   * Sends one gRPC message, in frames that contain no other message. All three parts are copied
    * before returning. If `endsStream` is true, the local side is closed after the data.
    */
   joined(
@@ -168,7 +168,7 @@ export class SendFlow {
       if (endsStream) this.#sink.onSendingFinished(stream);
       return;
     }
-    const outbox = this.#outboxOf(stream);
+    const outbox = this.#outboxOf(stream, true);
     const { target, offset } = outbox.reserve(total);
     copyBytes(body, target, copyBytes(head, target, copyBytes(prefix, target, offset)));
     outbox.advance(total);
@@ -294,9 +294,9 @@ export class SendFlow {
 
   // ---- Queued data.
 
-  #outboxOf(stream: Http2Stream): Outbox {
+  #outboxOf(stream: Http2Stream, holdsMessages = false): Outbox {
     if (stream.outbox === null) {
-      stream.outbox = new Outbox();
+      stream.outbox = new Outbox(holdsMessages);
       stream.outbox.progressMs = this.#sink.nowMs;
       this.#blocked.add(stream);
     }
@@ -326,7 +326,12 @@ export class SendFlow {
         this.#sendable.add(stream);
         return;
       }
-      const part = Math.min(outbox.length, streamWindow, this.window, writer.peerMaxFrameBytes);
+      const part = Math.min(
+        outbox.nextFrameBytes(),
+        streamWindow,
+        this.window,
+        writer.peerMaxFrameBytes,
+      );
       const isLast = part === outbox.length && outbox.ending === "end";
       writer.header(part, FRAME_DATA, isLast ? FLAG_END_STREAM : 0, stream.id);
       outbox.moveTo(writer.output.bytes, writer.output.length, part);
