@@ -38,6 +38,15 @@ const service = "/etcdserverpb.KV";
 
 export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: RunSliced): void {
   const gated = new GatedRoutes(routes, member, service);
+  registerRange(routes, member);
+  registerPut(routes, member);
+  registerDeleteRange(gated, member);
+  registerTxn(gated, member);
+  registerCompact(gated, member);
+  registerRangeStream(gated, member, runSliced);
+}
+
+function registerRange(routes: GrpcRoutes, member: ServedMember): void {
   const { store, headers } = member;
 
   /**
@@ -51,8 +60,6 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
   };
   const rangeTimer = (sinceMs: number, startMs: number) => (isSuccess: boolean) =>
     timeRange(isSuccess, sinceMs, startMs);
-  const timeTxn = (isSuccess: boolean, sinceMs: number): void =>
-    member.timing.readOnlyTxn(isSuccess, member.nowMs - sinceMs);
 
   const respondToRange = (
     request: etcdserverpb.RangeRequest,
@@ -113,7 +120,9 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
       failCall(member, call, error);
     }
   });
+}
 
+function registerPut(routes: GrpcRoutes, member: ServedMember): void {
   const puts = new PutAdmission();
   const proposePut = (bytes: Uint8Array, call: UnaryCall): void => {
     // Validate the encoded request, because a put is never decoded into an object.
@@ -131,11 +140,19 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
       failCall(member, call, error);
     }
   });
+}
 
+function registerDeleteRange(gated: GatedRoutes, member: ServedMember): void {
   gated.unary("DeleteRange", etcdserverpb.decodeDeleteRangeRequest, (request, call, bytes) => {
     checkDeleteRange(request);
     member.proposeCall(RequestField.DELETE_RANGE, bytes, call, member.callers.of(call));
   });
+}
+
+function registerTxn(gated: GatedRoutes, member: ServedMember): void {
+  const { store, headers } = member;
+  const timeTxn = (isSuccess: boolean, sinceMs: number): void =>
+    member.timing.readOnlyTxn(isSuccess, member.nowMs - sinceMs);
 
   /**
    * @param bytes - the encoded request. `bytes` and `request` are valid only until this function
@@ -194,7 +211,9 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
       kept,
     );
   });
+}
 
+function registerCompact(gated: GatedRoutes, member: ServedMember): void {
   gated.unary(
     "Compact",
     etcdserverpb.decodeCompactionRequest,
@@ -202,7 +221,9 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
       member.proposeCall(RequestField.COMPACTION, bytes, call, member.callers.admin(call)),
     maintenanceGate,
   );
+}
 
+function registerRangeStream(gated: GatedRoutes, member: ServedMember, runSliced: RunSliced): void {
   gated.serverStream("RangeStream", streamGate, (bytes, call) => {
     const request = etcdserverpb.decodeRangeRequest(bytes.slice());
     checkRange(request);
