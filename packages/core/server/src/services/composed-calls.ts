@@ -1,12 +1,18 @@
 /**
  * Shared code of the Lock and Election services, which are composed of calls to other services on
  * the caller's behalf. Errors from those calls reach the client with status Unknown and the plain
- * error message. docs/spec/api.md 9.
+ * error message, except that a waiting call may be retried if its member stops. docs/spec/api.md 9.
  */
 
 import type { Timers } from "@kvorum/base";
 import type { CallContext, GrpcRoutes, Peer, StreamCall, UnaryCall } from "@kvorum/http2";
-import { type ErrorCode, GrpcStatus, etcdserverpb as pb, RequestError } from "@kvorum/proto";
+import {
+  type ErrorCode,
+  errorTable,
+  GrpcStatus,
+  etcdserverpb as pb,
+  RequestError,
+} from "@kvorum/proto";
 import { OWN_LEASE_TTL_SECONDS } from "./limits.ts";
 import { LocalCallError } from "./local-call.ts";
 import { LocalCalls } from "./local-calls.ts";
@@ -40,7 +46,8 @@ export class ComposedCalls {
       const calls = this.callsOf(call, { waitsForLeader });
       const code = waitsForLeader ? errorWhenLost(call) : null;
       const work = handle(request, calls).then((response) => call.respond(response));
-      this.settle(call, code === null ? work : work.finally(this.failWhenLost(call, calls, code)));
+      const guarded = code === null ? work : work.finally(this.failWhenLost(call, calls, code));
+      this.settle(call, guarded, { isRetryable: waitsForLeader });
     });
   }
 
@@ -63,11 +70,19 @@ export class ComposedCalls {
     });
   }
 
-  /** Fails the call if `work` rejects. */
-  settle(call: UnaryCall | StreamCall, work: Promise<void>): void {
+  /**
+   * Fails the call if `work` rejects.
+   * @param isRetryable - the call fails with Unavailable if the member stops, so that its client
+   *   retries on another member. A retried Unlock could release a later acquisition of the lock.
+   */
+  settle(
+    call: UnaryCall | StreamCall,
+    work: Promise<void>,
+    { isRetryable }: { isRetryable: boolean },
+  ): void {
     work.catch((error: unknown) => {
       if (error instanceof LocalCallError || error instanceof RequestError) {
-        call.fail(statusOf(error), error.message);
+        call.fail(statusOf(error, isRetryable), error.message);
         return;
       }
       failCall(this.#member, call, error);
@@ -83,7 +98,11 @@ function errorWhenLost(call: CallContext): ErrorCode | null {
   return hasOptedIn ? "Redirected" : null;
 }
 
-function statusOf({ status }: LocalCallError | RequestError): number {
+function statusOf(
+  { status, message }: LocalCallError | RequestError,
+  isRetryable: boolean,
+): number {
+  if (isRetryable && message === errorTable.Stopped.text) return GrpcStatus.Unavailable;
   const isOfContext = status === GrpcStatus.Canceled || status === GrpcStatus.DeadlineExceeded;
   return isOfContext ? status : GrpcStatus.Unknown;
 }

@@ -54,6 +54,7 @@ export function registerElection(
       composed.settle(
         call,
         sendLeaders(call, calls, name).finally(composed.failWhenLost(call, calls, "NoLeader")),
+        { isRetryable: true },
       );
     });
   });

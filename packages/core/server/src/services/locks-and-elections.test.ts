@@ -225,3 +225,21 @@ test("Proclaim and Resign require the leader field", async () => {
   failsWith(await site.call(`${ELECTION}/Proclaim`, new Uint8Array(0)), missing);
   failsWith(await site.call(`${ELECTION}/Resign`, new Uint8Array(0)), missing);
 });
+
+test("a stopping member withdraws its waiters, and only they may retry", async () => {
+  const site = new Site(1n, 2n, 3n);
+  const key = utf8ToBytes(lockKey(await site.lock(1n)));
+  const waiters = [await site.lock(2n), await site.campaign(3n, "c")];
+  await turns();
+  site.member.services.endStreams();
+  await turns();
+  const stopped = errorTable.Stopped.text;
+  for (const { status, errorText } of waiters)
+    assert.deepEqual([status, errorText], [GrpcStatus.Unavailable, stopped]);
+  assert.deepEqual(site.keys(), ["jobs/1"]);
+
+  site.member.proposeCall = (_field, _request, call) => call.fail(GrpcStatus.Unavailable, stopped);
+  const unlock = await site.call("/v3lockpb.Lock/Unlock", v3lockpb.encodeUnlockRequest({ key }));
+  await turns();
+  failsWith(unlock, stopped);
+});
