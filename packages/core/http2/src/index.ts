@@ -5,6 +5,7 @@ export type { Http2Limits } from "./core/limits.ts";
 export type { SlowCall } from "./core/observer.ts";
 export { GrpcError } from "./grpc/error.ts";
 export type { HttpCall, HttpHandler } from "./grpc/http-stream.ts";
+export type { Metadata } from "./grpc/metadata.ts";
 export {
   type BidiStreamHandler,
   type CallContext,

@@ -5,7 +5,7 @@
 
 import type { LookupFunction } from "node:net";
 import type { Clock, Timers } from "@kvorum/base";
-import { GrpcChannel, GrpcError, GrpcStatus } from "@kvorum/http2";
+import { GrpcChannel, GrpcError, GrpcStatus, type Metadata } from "@kvorum/http2";
 import { EXPORT_TIMEOUT_MS } from "./limits.ts";
 import { decodeExportResponse, EXPORT_PATH, encodeExportRequest } from "./otlp.ts";
 import type { Collector, Delivery } from "./span-exporter.ts";
@@ -31,6 +31,8 @@ export interface OtlpCollectorOptions {
   /** The result of `encodeResource`. */
   readonly resource: Uint8Array;
   readonly scope: string;
+  /** Sent with each export. They may contain credentials. */
+  readonly headers: Metadata;
 }
 
 export class OtlpCollector implements Collector {
@@ -44,11 +46,12 @@ export class OtlpCollector implements Collector {
   }
 
   async deliver(spans: readonly FinishedSpan[]): Promise<Delivery> {
-    const { resource, scope } = this.#options;
+    const { headers, resource, scope } = this.#options;
     try {
       const channel = await this.#connected();
       const request = encodeExportRequest(resource, scope, spans);
       const response = await channel.unary(EXPORT_PATH, request, {
+        metadata: headers,
         timeoutMs: EXPORT_TIMEOUT_MS,
         signal: this.#closing.signal,
       });

@@ -5,6 +5,7 @@ import { assert } from "@kvorum/base";
 import { SERVER_VERSION } from "@kvorum/member";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { counter, createMetrics } from "@kvorum/telemetry";
+import { exportHeaders, resourceAttributes } from "./otel-variables.ts";
 import { encodeResource } from "./otlp.ts";
 import { OtlpCollector } from "./otlp-collector.ts";
 import { traceRequests } from "./request-spans.ts";
@@ -15,6 +16,13 @@ export function start(host: ExtensionHost): void {
   const { clock, config, log, lookup, timers } = host;
   assert(config.tracing !== null, "tracing is not configured");
   const { address, instanceId, serviceName, samplesPerMillion } = config.tracing;
+  // The flags take precedence over the variable, as in etcd.
+  const attributes = new Map([
+    ["service.version", SERVER_VERSION],
+    ...resourceAttributes(process.env, log),
+    ["service.name", serviceName],
+  ]);
+  if (instanceId !== "") attributes.set("service.instance.id", instanceId);
   const collector = new OtlpCollector({
     clock,
     timers,
@@ -22,11 +30,8 @@ export function start(host: ExtensionHost): void {
     port: Number(address.port),
     lookup,
     scope: "kvorum",
-    resource: encodeResource([
-      ["service.name", serviceName],
-      ["service.version", SERVER_VERSION],
-      ...(instanceId === "" ? [] : [["service.instance.id", instanceId] as const]),
-    ]),
+    resource: encodeResource([...attributes]),
+    headers: exportHeaders(process.env, log),
   });
   const { dropped } = createMetrics(host.metrics, {
     dropped: counter("kvorum_trace_spans_dropped_total", "Spans that never reached the collector."),

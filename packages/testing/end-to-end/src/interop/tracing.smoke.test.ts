@@ -10,6 +10,7 @@ import { type TestContext, test } from "node:test";
 import {
   type GrpcObject,
   loadPackageDefinition,
+  type Metadata,
   Server,
   ServerCredentials,
   type ServiceClientConstructor,
@@ -50,6 +51,7 @@ interface Span {
 }
 
 interface ExportRequest {
+  readonly metadata: Metadata;
   readonly resource_spans: readonly {
     readonly resource: {
       readonly attributes: readonly { key: string; value: { string_value: string } }[];
@@ -57,6 +59,10 @@ interface ExportRequest {
     readonly scope_spans: readonly { readonly spans: readonly Span[] }[];
   }[];
 }
+
+// The members inherit these variables.
+process.env["OTEL_EXPORTER_OTLP_HEADERS"] = "Authorization=Bearer%20s3cret,Bearer s3cret";
+process.env["OTEL_RESOURCE_ATTRIBUTES"] = "zone=a,service.name=other,service.instance.id=other";
 
 const command = serverUnderTest();
 const skip = typeof command === "string" ? command : command.isKvorum ? false : "not Kvorum";
@@ -73,8 +79,11 @@ async function collector(t: TestContext): Promise<{ port: number; requests: Expo
   const requests: ExportRequest[] = [];
   const server = new Server();
   server.addService(service.service, {
-    Export: (call: { request: ExportRequest }, respond: (error: null, value: object) => void) => {
-      requests.push(call.request);
+    Export: (
+      call: { request: ExportRequest; metadata: Metadata },
+      respond: (error: null, value: object) => void,
+    ) => {
+      requests.push({ ...call.request, metadata: call.metadata });
       respond(null, {});
     },
   });
@@ -131,6 +140,10 @@ test("a put gets a child span of the caller's, with nested spans from propose to
   );
   assert.equal(attributes.get("service.name"), "store");
   assert.equal(attributes.get("service.instance.id"), "one");
+  assert.equal(attributes.get("zone"), "a");
+  assert.deepEqual(requests[0]!.metadata.get("authorization"), ["Bearer s3cret"]);
+  assert.match(member.output, /skipped a malformed entry/);
+  assert.doesNotMatch(member.output, /s3cret/);
 
   const spans = new Map(scopes.flatMap((scope) => scope.spans).map((span) => [span.name, span]));
   const call = spans.get("etcdserverpb.KV/Put")!;
