@@ -11,6 +11,10 @@ imagePullSecrets: []
 # 1, 3, 5 or 7. Change it with `helm upgrade`, which adds or removes members, and never with `kubectl scale`.
 members: 3
 
+# An upgrade fails if a pod is not ready and restarting another would cost the quorum. A revision
+# number skips this check for that revision of the release, and true skips it always.
+skipQuorumCheck: false
+
 # Per member.
 storage:
   size: 8Gi
@@ -98,7 +102,8 @@ joinAfterDamage: false
 
 # Recovers a cluster that has lost its quorum from one survivor. See docs/operate/helm.md.
 recover:
-  # The survivor's member ID. It takes a new ID, so the value has no effect afterwards.
+  # The survivor's member ID. It takes a new ID, so it is recovered only once. Clear the value
+  # afterwards, because it turns off the quorum check of upgrades.
   memberId: ""
   # Names of lost members whose peer URLs still accept connections, as behind a service mesh.
   assumeLost: []

@@ -48,9 +48,14 @@ export async function compareCharts(comparison: Comparison): Promise<Finding[]> 
 }
 
 function factsOf(chart: string): string[] {
-  return Object.entries(VALUES).flatMap(([name, values]) =>
-    renderChart(chart, values).flatMap((manifest) =>
-      manifestValues(manifest, `chart (${name}): ${manifest.kind}/${manifest.metadata.name}`),
-    ),
+  return (
+    Object.entries(VALUES)
+      .flatMap(([name, values]) =>
+        renderChart(chart, values).flatMap((manifest) =>
+          manifestValues(manifest, `chart (${name}): ${manifest.kind}/${manifest.metadata.name}`),
+        ),
+      )
+      // The checksum also changes if the template only gains a value.
+      .filter((fact) => !fact.includes("checksum/pod-template"))
   );
 }
