@@ -85,19 +85,27 @@ export class KeyBrowser {
   /**
    * Examines the first keys of `range` and returns the latest revision, at or below `revision`,
    * that changed any of them, or 0 if there is none. Deletions are included until they are
-   * compacted. `next` is the key to continue from, or null at the end of the range.
+   * compacted. `liveCount` and `liveRevision` cover only the keys that exist at `revision`. `next` is
+   * the key to continue from, or null at the end of the range.
    */
-  newestChange(range: KeyRange, revision: number): { revision: number; next: Uint8Array | null } {
+  newestChange(
+    range: KeyRange,
+    revision: number,
+  ): { revision: number; liveCount: number; liveRevision: number; next: Uint8Array | null } {
     const { index, compactRevision } = this.#mvcc;
     const cursor = index.cursor(range);
-    let newest = 0;
+    let [newest, liveCount, liveRevision] = [0, 0, 0];
     for (let count = 0, id = cursor.next(); id >= 0; count++, id = cursor.next()) {
-      if (count === MAX_KEYS_PER_STEP) return { revision: newest, next: index.keyBytes(id) };
+      if (count === MAX_KEYS_PER_STEP)
+        return { revision: newest, liveCount, liveRevision, next: index.keyBytes(id) };
       index.foundMain = 0;
       const exists = index.findAt(id, revision);
       if (exists || index.foundMain > compactRevision) newest = Math.max(newest, index.foundMain);
+      if (!exists) continue;
+      liveCount++;
+      liveRevision = Math.max(liveRevision, index.foundMain);
     }
-    return { revision: newest, next: null };
+    return { revision: newest, liveCount, liveRevision, next: null };
   }
 
   /**

@@ -49,7 +49,14 @@ export const MAX_UNSENT_BYTES = 128 << 20;
 export const MAX_CACHED_RESULTS = 8192;
 export const MAX_CACHED_RESULT_BYTES = 64 << 20;
 
-/** Consul's limit on the operations of a transaction. `--max-txn-ops` applies as well. */
+/**
+ * The number of KV ranges whose index is remembered, and the spans of revisions for each. The least
+ * recently used one is evicted, and its index then advances to the last compaction.
+ */
+export const MAX_KV_INDEXES = MAX_BLOCKING_QUERIES;
+export const MAX_KV_INDEX_SPANS = 8;
+
+/** Consul's limit on the operations of a transaction. A higher `--max-txn-ops` raises it. */
 export const MAX_TXN_OPERATIONS = 128;
 /** Maximum number of attempts for a KV write whose keys other clients keep changing. */
 export const MAX_KV_ATTEMPTS = 100;

@@ -16,6 +16,7 @@ import { httpError } from "../errors.ts";
 import type { BlockingQueries } from "../http/blocking.ts";
 import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";
 import { decodeEntry, entryJson, storedKey } from "../kv/entry.ts";
+import { IndexTable, type KeySummary } from "../kv/index-table.ts";
 import { listKeys } from "../kv/listing.ts";
 import type { KvOperation } from "../kv/plan.ts";
 import { transact } from "../kv/transact.ts";
@@ -28,12 +29,13 @@ interface KvState {
 }
 
 export function kvRoutes(host: ExtensionHost, blocking: BlockingQueries): Route[] {
+  const indexes = new IndexTable();
   return [
     {
       method: "GET",
       path: "kv/",
       parameters: ["recurse", "keys", "separator", "raw"],
-      handle: (request) => get(request, blocking),
+      handle: (request) => get(request, blocking, indexes),
     },
     {
       method: "PUT",
@@ -46,7 +48,11 @@ export function kvRoutes(host: ExtensionHost, blocking: BlockingQueries): Route[
   ];
 }
 
-async function get(request: ConsulRequest, blocking: BlockingQueries): Promise<Reply> {
+async function get(
+  request: ConsulRequest,
+  blocking: BlockingQueries,
+  indexes: IndexTable,
+): Promise<Reply> {
   const { budget, calls, query, target } = request;
   const keysOnly = query.has("keys");
   const isPrefix = keysOnly || query.has("recurse");
@@ -56,11 +62,13 @@ async function get(request: ConsulRequest, blocking: BlockingQueries): Promise<R
       const parts = await permittedParts(calls, interval);
       if (parts.length === 0) throw new Problem("PermissionDenied");
       const view = await openView(calls, parts, { stale: query.isStale });
-      const newest = await calls.host.runSliced(newestChange(calls.host, parts, view.revision));
+      const summary = await calls.host.runSliced(summarize(calls.host, parts, view.revision));
       // A compaction discards deletions, so any compacted revision may have deleted a key. The
       // exception is a single key that still has a change.
-      const horizon = isPrefix || newest === 1 ? calls.host.replica.compactRevision : 0;
-      return { intervals: parts, revision: view.revision, index: Math.max(newest, horizon) };
+      const horizon =
+        isPrefix || summary.newestChange === 1 ? calls.host.replica.compactRevision : 0;
+      const read = { ...summary, intervals: parts, revision: view.revision, horizon };
+      return { ...read, index: indexes.indexOf(read, query.index("index") ?? 0) };
     },
     changed: (state, signal) => nextChange(calls, interval, state.revision, signal),
   });
@@ -87,24 +95,22 @@ async function get(request: ConsulRequest, blocking: BlockingQueries): Promise<R
   });
 }
 
-/**
- * Returns the last revision that modified or deleted a key in `intervals`. The result is at least
- * 1.
- */
-function* newestChange(
+function* summarize(
   { replica }: ExtensionHost,
   intervals: readonly Interval[],
   revision: number,
-): Generator<void, number> {
-  let newest = 1;
+): Generator<void, KeySummary> {
+  let [newestChange, liveCount, liveRevision] = [1, 0, 0];
   for (const { start, end } of intervals) {
     for (let from: Uint8Array | null = start; from !== null; yield) {
       const step = replica.keys.newestChange({ start: from, end }, revision);
-      newest = Math.max(newest, step.revision);
+      newestChange = Math.max(newestChange, step.revision);
+      liveCount += step.liveCount;
+      liveRevision = Math.max(liveRevision, step.liveRevision);
       from = step.next;
     }
   }
-  return newest;
+  return { newestChange, liveCount, liveRevision };
 }
 
 /**
