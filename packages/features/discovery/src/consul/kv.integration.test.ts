@@ -115,3 +115,13 @@ test("a get-tree that exceeds --max-txn-ops names ?recurse", async (t) => {
   const body = [{ KV: { Verb: "get-tree" } }, { KV: { Verb: "delete-tree" } }];
   assert.match((await send("PUT txn", { body })).text, /too many operations.*\?recurse/);
 });
+
+test("--max-txn-ops raises the limit of a transaction", async (t) => {
+  const { ok, send } = await startWithConsul(t, ["--max-txn-ops=5000"]);
+  const body = (Verb: string, length: number) =>
+    Array.from({ length }, (_, id) => ({ KV: { Verb, Key: `${id}` } }));
+  for (const verb of ["set", "get"])
+    assert.equal((await ok("PUT txn", { body: body(verb, 5000) })).json.Results.length, 5000);
+  const { status, text } = await send("PUT txn", { body: body("get", 5001) });
+  assert.deepEqual([status, text], [413, "Transaction contains too many operations (5001 > 5000)"]);
+});

@@ -17,7 +17,8 @@ export function txnRoutes(host: ExtensionHost): Route[] {
 }
 
 async function handle(request: ConsulRequest): Promise<Reply> {
-  const operations = parseOperations(request.body);
+  const maxOperations = Math.max(MAX_TXN_OPERATIONS, request.calls.host.config.maxTxnOps);
+  const operations = parseOperations(request.body, maxOperations);
   let run = async (): Promise<Reply> => {
     const { results, failures } = await transact(request, operations);
     if (failures.length === 0)
@@ -30,7 +31,8 @@ async function handle(request: ConsulRequest): Promise<Reply> {
   };
   for (const { key } of operations.filter(({ verb }) => verb.startsWith("get"))) {
     const inner = run;
-    run = () => request.audited("read", key, inner);
+    // Each level starts on a new stack, because a transaction may have thousands of reads.
+    run = () => request.audited("read", key, () => Promise.resolve().then(inner));
   }
   const mayBeLarge = operations.some(({ verb }) => verb === "get-tree");
   return await (mayBeLarge ? request.budget.withPageSlot(run) : run());
@@ -45,7 +47,7 @@ function* resultsJson(results: readonly KvEntry[]): Generator<void, string> {
   return `{"Results":[${items.join(",")}],"Errors":null}`;
 }
 
-function parseOperations(body: Buffer): KvOperation[] {
+function parseOperations(body: Buffer, maxOperations: number): KvOperation[] {
   let items: unknown;
   try {
     items = parse(body.toString(), null, (text) =>
@@ -56,10 +58,10 @@ function parseOperations(body: Buffer): KvOperation[] {
   }
   if (!Array.isArray(items))
     throw httpError(400, "Failed to parse body: expected a list of operations");
-  if (items.length > MAX_TXN_OPERATIONS)
+  if (items.length > maxOperations)
     throw httpError(
       413,
-      `Transaction contains too many operations (${items.length} > ${MAX_TXN_OPERATIONS})`,
+      `Transaction contains too many operations (${items.length} > ${maxOperations})`,
     );
   return items.map((item, at) => parseOperation(item, `[${at}]`));
 }
