@@ -11,6 +11,7 @@ import {
   type TlsOptions,
 } from "@kvorum/client";
 import { normalizeTlsCredentials } from "@kvorum/net";
+import { warnIfNeverConnected } from "./connection-warning.ts";
 import { InstrumentedClient } from "./instrumented-client.ts";
 import { DEFAULT_CALL_TIMEOUT_MS, DEFAULT_KEEPALIVE_TIMEOUT_MS } from "./limits.ts";
 import type { EtcdOptions, EtcdTls } from "./options.ts";
@@ -40,6 +41,7 @@ export function createClient(options: EtcdOptions): Client {
   };
   const { onCall, autoSyncIntervalMs } = options;
   const client = onCall == null ? new Client(all) : new InstrumentedClient(all, onCall);
+  if (all.callTimeoutMs === null) warnIfNeverConnected(client);
   if (autoSyncIntervalMs != null) {
     const onError = (error: unknown): void => {
       if (isTransient(error)) return;

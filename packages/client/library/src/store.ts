@@ -25,6 +25,7 @@ import {
   textCodec,
   trackModification,
 } from "./codecs.ts";
+import { warnIfNeverConnected } from "./connection-warning.ts";
 import { Entry } from "./entry.ts";
 import { grantLease } from "./grant-lease.ts";
 import { jsonSafe } from "./json-safe.ts";
@@ -427,6 +428,11 @@ export class Store<Value = string> {
   /** @internal */
   get keySpace(): KeySpace {
     return this.#keys;
+  }
+
+  /** @internal */
+  warnIfNeverConnected(): void {
+    warnIfNeverConnected(this.#shared.client);
   }
 
   /** @internal */

@@ -11,6 +11,7 @@ import type { etcdserverpb as pb } from "@kvorum/proto";
 import * as mvccpb from "@kvorum/proto/mvccpb";
 import { clientClosed } from "./client-closed.ts";
 import type { Codec } from "./codecs.ts";
+import { warnIfNeverConnected } from "./connection-warning.ts";
 import { defineKey, Entry, printableKey } from "./entry.ts";
 import type { KeySpace } from "./keys.ts";
 
@@ -239,6 +240,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>> {
     const signal = this.#signal;
     if (signal?.aborted) return;
     // Each watch has a dedicated stream, so that a slow reader does not block other watches.
+    warnIfNeverConnected(this.#client);
     const connection = new WatchConnection(this.#client, {
       requireLeader: true,
       waitsForLeader: true,

@@ -196,6 +196,11 @@ export class Client {
     this.#pool.replace(this.#endpoints);
   }
 
+  /** Sets the listener that is called once if every endpoint fails before any has ever connected. */
+  onNeverConnected(listener: (error: Error) => void): void {
+    this.#pool.onNeverConnected = listener;
+  }
+
   /** A signal that close() aborts, for code that waits between calls. */
   get closing(): AbortSignal {
     return this.#closing.signal;

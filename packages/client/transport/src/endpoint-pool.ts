@@ -129,6 +129,10 @@ export class EndpointPool {
   readonly #avoided = new Map<Channel, number>();
   #next = 0;
   #isClosed = false;
+  /** False once an endpoint has connected, or `onNeverConnected` has been called. */
+  #mayReportNeverConnected = true;
+  /** Called at most once, when every endpoint has failed and none has ever connected. */
+  onNeverConnected: ((error: ConnectionError) => void) | null = null;
   /** The latest connection failure, in gRPC's wording; "" before the first. */
   lastFailure = "";
 
@@ -346,6 +350,7 @@ export class EndpointPool {
     slot.channel = channel;
     slot.channels.add(channel);
     slot.failures = 0;
+    this.#mayReportNeverConnected = false;
     this.#setHealth(slot, "connected", null);
     void channel.closed.then(() => this.#lost(slot, channel));
     for (const waiter of [...this.#waiters]) {
@@ -396,5 +401,9 @@ export class EndpointPool {
       slot.state = "idle";
       if (this.#waiters.size > 0) this.#open(slot);
     });
+    if (this.onNeverConnected === null || !this.#mayReportNeverConnected) return;
+    if (this.#slots.some(({ failures }) => failures === 0)) return;
+    this.#mayReportNeverConnected = false;
+    this.onNeverConnected(this.connectionError()!);
   }
 }

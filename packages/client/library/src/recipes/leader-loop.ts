@@ -15,6 +15,7 @@ export async function leadUntilDone<Handle extends LockHandle>(
   work: (leadership: Handle) => unknown,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<void> {
+  store.warnIfNeverConnected();
   while (!signal.aborted) {
     try {
       if (await lead(store, await campaign(), work, signal)) return;

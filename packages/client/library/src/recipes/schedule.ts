@@ -52,6 +52,7 @@ export class Schedule {
     checkOptions("Schedule.run()", options, runSchema);
     const { signal } = options;
     const { clock, timers } = this.#store.ports;
+    this.#store.warnIfNeverConnected();
     while (!signal.aborted) {
       const nowMs = clock.wallMs();
       const due = Math.floor(nowMs / this.#everyMs) * this.#everyMs;
