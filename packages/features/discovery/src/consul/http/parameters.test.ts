@@ -27,7 +27,7 @@ test("a read drops the parameters that Consul ignores, and resolves aliases", ()
 test("a parameter is rejected in a write, or if Consul would act on it", () => {
   for (const line of [
     "PUT kv/?cass",
-    "DELETE kv/?datacenter=a",
+    "DELETE kv/?seperator=a",
     "GET kv/?ns=a",
     "GET catalog/nodes?partition=a",
     "GET catalog/service/?peer=a",
@@ -36,4 +36,10 @@ test("a parameter is rejected in a write, or if Consul would act on it", () => {
     "GET agent/service/?hash=1",
   ])
     assert.throws(() => used(line), /is not supported/, line);
+});
+
+test("datacenter is an alias of dc in a write too", () => {
+  assert.equal(used("DELETE kv/?datacenter=a"), "dc=a");
+  assert.equal(used("PUT catalog/register?datacenter=&dc=a"), "dc=a");
+  assert.equal(used("PUT agent/service/register?datacenter=a"), "");
 });

@@ -38,6 +38,7 @@ const UNSUPPORTED_IN_READS = new Map([
 export function queryOf({ method, path, parameters = [] }: Route, queryString: string): Query {
   const given = new Query(queryString);
   const isRead = method === "GET";
+  normalizeDatacenter(given, path);
   if (isRead) normalizeRead(given, path);
   const query = new Query();
   for (const [name, value] of given) {
@@ -55,12 +56,17 @@ export function queryOf({ method, path, parameters = [] }: Route, queryString: s
   return query;
 }
 
+/** `datacenter` is an alias of `dc`. An agent route always acts on the local data center. */
+function normalizeDatacenter(query: Query, path: string): void {
+  if (query.get("datacenter")) query.set("dc", query.get("datacenter")!);
+  query.delete("datacenter");
+  if (path.startsWith("agent/")) query.delete("dc");
+}
+
 function normalizeRead(query: Query, path: string): void {
   const isAgentRoute = path.startsWith("agent/");
   if (query.has("seperator") && !query.has("separator"))
     query.set("separator", query.get("seperator")!);
-  if (query.get("datacenter")) query.set("dc", query.get("datacenter")!);
-  if (isAgentRoute) query.delete("dc");
   // A linearizable read meets any `max_stale`. Consul's agent routes accept any combination of modes.
   if (isAgentRoute ? query.has("consistent") : query.maxStaleMs > 0)
     for (const name of ["stale", "cached"]) query.delete(name);

@@ -28,6 +28,12 @@ export function isUnset(value: unknown, depth = 0): boolean {
   );
 }
 
+/** Replaces each null in a map of strings with "", as Go does. The caller validates the result. */
+export function withEmptyStrings(map: unknown): unknown {
+  if (!isObject(map)) return map;
+  return Object.fromEntries(Object.entries(map).map(([key, value]) => [key, value ?? ""]));
+}
+
 export class BodyFields {
   readonly #path: string;
   /** The fields that have not been read, by normalized name. */

@@ -2,7 +2,7 @@
 
 import { checkName, Fields, isObject, shortReason } from "@kvorum/catalog";
 import { httpError, unsupported } from "../errors.ts";
-import { BodyFields, isUnset } from "./body-fields.ts";
+import { BodyFields, isUnset, withEmptyStrings } from "./body-fields.ts";
 import { type CheckRegistration, parseStatus } from "./check-registration.ts";
 import { parseHost, readServiceFields } from "./registration.ts";
 
@@ -15,7 +15,8 @@ export function parseCatalogRegistration(body: unknown, datacenter: string) {
   const address = fields.string("Address");
   if (address === "" && !skipsNodeUpdate)
     throw httpError(400, "Must provide address if SkipNodeUpdate is not set");
-  const textMap = (name: string) => new Fields({ [name]: fields.take(name) }, "").textMap(name);
+  const textMap = (name: string) =>
+    new Fields({ [name]: withEmptyStrings(fields.take(name)) }, "").textMap(name);
   const id = fields.string("ID");
   if (!/^(?:[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})?$/i.test(id))
     throw fields.invalid("ID", "a UUID");

@@ -136,14 +136,17 @@ function readRequest(fields: BodyFields) {
   if (method === undefined)
     throw unsupported(`A check method other than ${HTTP_METHODS.join(", ")}`);
   const headers = fields.take("Header") ?? {};
-  const isValid = (values: unknown): values is string[] =>
-    Array.isArray(values) && values.every((value) => typeof value === "string");
+  const isValid = (values: unknown): boolean =>
+    values === null ||
+    (Array.isArray(values) && values.every((value) => typeof (value ?? "") === "string"));
   if (!isObject(headers) || !Object.values(headers).every(isValid))
     throw fields.invalid("Header", "an object whose values are lists of strings");
   return {
     method,
     headers: Object.fromEntries(
-      Object.entries(headers).map(([name, values]) => [name, (values as string[]).join(", ")]),
+      Object.entries(headers)
+        .filter(([, values]) => values !== null)
+        .map(([name, values]) => [name, (values as string[]).join(", ")]),
     ),
     ...unlessZero({
       body: fields.string("Body"),

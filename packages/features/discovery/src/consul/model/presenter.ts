@@ -73,12 +73,14 @@ export class Presenter {
   node(name: string, instance: Instance | undefined) {
     const { node } = this.#facts(name, instance);
     const address = node?.address || (isIP(name) === 0 ? (instance?.host ?? "") : name);
+    const tagged = node?.external?.addresses ?? { lan: address, wan: address };
     return {
       ID: node?.external?.id || nodeIdOf(this.#datacenter, name),
       Node: name,
       Address: address,
       Datacenter: this.#datacenter,
-      TaggedAddresses: node?.external?.addresses ?? { lan: address, wan: address },
+      // Java's Kiwi and Orbitz clients fail on an object without `wan`.
+      TaggedAddresses: Object.keys(tagged).length === 0 ? null : tagged,
       Meta: node?.metadata ?? {},
       // Nodes are derived from instances and agents, so they have no revisions.
       CreateIndex: 1,

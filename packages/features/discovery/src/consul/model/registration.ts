@@ -8,7 +8,7 @@ import {
   parseAddress,
 } from "@kvorum/catalog";
 import { httpError } from "../errors.ts";
-import { BodyFields, isUnset } from "./body-fields.ts";
+import { BodyFields, isUnset, withEmptyStrings } from "./body-fields.ts";
 import { type CheckRegistration, checkIdOf, type parseCheck } from "./check-registration.ts";
 import type { ConsulDetails, TaggedAddresses } from "./consul-instance.ts";
 
@@ -73,8 +73,8 @@ export function readServiceFields(
   weights.rejectUnread();
   const definition = {
     address: formatAddress({ host, port: fields.integer("Port", MAX_PORT) }),
-    tags: fields.list("Tags") as string[],
-    metadata: (fields.take("Meta") ?? {}) as Record<string, string>,
+    tags: fields.list("Tags").map((tag) => tag ?? "") as string[],
+    metadata: withEmptyStrings(fields.take("Meta") ?? {}) as Record<string, string>,
     weight: weight || 1,
     warningWeight: weight === 0 ? warningWeight || 1 : warningWeight,
     // Consul lists an instance as soon as its checks pass.
@@ -102,7 +102,7 @@ function readTaggedAddresses(fields: BodyFields): TaggedAddresses | null {
   const given = fields.take("TaggedAddresses") ?? {};
   if (!isObject(given)) throw fields.invalid("TaggedAddresses", "an object");
   const entries = Object.entries(given).map(([tag, value]) => {
-    const one = new BodyFields(value, `TaggedAddresses.${tag.slice(0, 64)}`);
+    const one = new BodyFields(value ?? {}, `TaggedAddresses.${tag.slice(0, 64)}`);
     const address = { Address: one.string("Address"), Port: one.integer("Port", MAX_PORT) };
     one.rejectUnread();
     return [tag, address] as const;

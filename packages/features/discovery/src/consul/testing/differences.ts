@@ -88,10 +88,10 @@ export const differences: Readonly<Record<string, Rule>> = {
 };
 
 /** Also sorts fields and lists. Only the results of a transaction and of a KV read have an order. */
-function normalize(value: unknown, isOrdered: boolean): unknown {
+function normalize(value: unknown, isOrdered: boolean, rules: readonly Rule[]): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) {
-    const items = value.map((item) => normalize(item, isOrdered));
+    const items = value.map((item) => normalize(item, isOrdered, rules));
     return isOrdered
       ? items
       : items
@@ -101,24 +101,27 @@ function normalize(value: unknown, isOrdered: boolean): unknown {
   }
   const entries = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
   const object = Object.fromEntries(
-    entries.map(([name, field]) => [name, normalize(field, isOrdered)]),
+    entries.map(([name, field]) => [name, normalize(field, isOrdered, rules)]),
   );
-  for (const rule of Object.values(differences)) rule.object?.(object);
+  for (const rule of rules) rule.object?.(object);
   return object;
 }
 
 /** Returns the parts of two responses that must be equal. Error messages may differ. */
-export function comparable(line: string, ours: Received, theirs: Received): [unknown, unknown] {
-  const mayDiffer = Object.values(differences).some((rule) =>
-    rule.statuses?.(line, ours.status, theirs.status),
-  );
+export function comparable(
+  line: string,
+  ours: Received,
+  theirs: Received,
+  rules = Object.values(differences),
+): [unknown, unknown] {
+  const mayDiffer = rules.some((rule) => rule.statuses?.(line, ours.status, theirs.status));
   const summarize = ({ status, text, headers, index }: Received) => {
     if (mayDiffer) return null;
     const isJson = headers["content-type"]?.startsWith("application/json") === true && text !== "";
     if (status >= 400 && (status === 404 || !isJson)) return { status };
     // Quote the flags, which have 64 bits.
     const json = isJson ? JSON.parse(text.replace(/("Flags": ?)(\d+)/g, '$1"$2"')) : text;
-    const body = normalize(json, /^\w+ (?:kv|txn)/.test(line));
+    const body = normalize(json, /^\w+ (?:kv|txn)/.test(line), rules);
     return { status, body, hasIndex: line.startsWith("GET") && index >= 1 };
   };
   return [summarize(ours), summarize(theirs)];
