@@ -2,7 +2,7 @@
 
 import { isNetworkCheck } from "../model/check.ts";
 import { type Definition, versionOf } from "../model/definition.ts";
-import { NODE_CHECKS } from "../model/keys.ts";
+import { type InstanceName, NODE_CHECKS } from "../model/keys.ts";
 import type { CheckerRecord } from "../model/records.ts";
 import type { CatalogView } from "../view/catalog-view.ts";
 import { hasInvalidDefinition, type Instance } from "../view/instance.ts";
@@ -20,7 +20,7 @@ export function assignedChecker(
     return null;
   let best: { readonly id: string; readonly score: number } | null = null;
   for (const [id, { value }] of checkers) {
-    if (definition !== null && !canCheck(value, instance.service, definition)) continue;
+    if (definition !== null && !canCheck(value, instance, definition)) continue;
     const score = hash(`${id}/${instance.service}/${instance.id}`);
     if (best === null || score > best.score || (score === best.score && id < best.id))
       best = { id, score };
@@ -29,8 +29,15 @@ export function assignedChecker(
 }
 
 /** During a rolling upgrade, members of the earlier release skip the instances that they cannot read. */
-export function canCheck(checker: CheckerRecord, service: string, definition: Definition): boolean {
-  const version = service === NODE_CHECKS ? 2 : versionOf(definition);
+export function canCheck(
+  checker: CheckerRecord,
+  { service, id }: InstanceName,
+  definition: Definition,
+): boolean {
+  const version =
+    service === NODE_CHECKS
+      ? Math.max(2, versionOf({ ...definition, node: id }))
+      : versionOf(definition);
   if (version > (checker.definitionVersion ?? 1)) return false;
   return checker.canProbe || !definition.checks.some(isNetworkCheck);
 }

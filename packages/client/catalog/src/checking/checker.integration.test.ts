@@ -136,12 +136,12 @@ test("an instance whose definition becomes invalid is unlisted until it is check
 test("an instance whose definition has a later version is left to that release", async () => {
   const { cluster } = await startListed(1, 3);
   const { writeCount } = cluster;
-  cluster.commit([[DEFINITION, '{"version":3,"address":"a:1","checks":[{"type":"new"}]}']]);
+  cluster.commit([[DEFINITION, '{"version":4,"address":"a:1","checks":[{"type":"new"}]}']]);
   await cluster.time.advanceSettled(30_000);
   const { isListed, reasons } = cluster.view.local.instance("web", "i0")!;
   assert.deepEqual([cluster.writeCount, isListed], [writeCount, true]);
   assert.deepEqual(reasons, ["only a later release can check this instance"]);
-  assert.match(cluster.view.unreadable.get(DEFINITION)!, /version 3; upgrade/);
+  assert.match(cluster.view.unreadable.get(DEFINITION)!, /version 4; upgrade/);
 });
 
 test("a checker that cannot reach its targets resigns before it unlists any", async () => {
@@ -224,9 +224,10 @@ test("a member of an earlier release is not assigned an instance that it cannot 
   const record = { name: "m", canProbe: true, ...DEFAULT_LAYOUT };
   const withMethod = (method: string) =>
     parseDefinition({ address: "a:1", checks: [{ type: "http", url: "/", method }] });
-  assert.equal(canCheck(record, "web", withMethod("GET")), true);
-  assert.equal(canCheck(record, "web", withMethod("POST")), false);
-  assert.equal(canCheck({ ...record, definitionVersion: 2 }, "web", withMethod("POST")), true);
+  const web = { service: "web", id: "1" };
+  assert.equal(canCheck(record, web, withMethod("GET")), true);
+  assert.equal(canCheck(record, web, withMethod("POST")), false);
+  assert.equal(canCheck({ ...record, definitionVersion: 2 }, web, withMethod("POST")), true);
   assert.doesNotMatch(encodeDefinition(withMethod("GET")), /version/);
   assert.match(encodeDefinition(withMethod("POST")), /^{"version":2,/);
 });

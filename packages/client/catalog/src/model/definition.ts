@@ -3,7 +3,7 @@
 import { utf8ToBytes } from "@kvorum/base";
 import { checkAddress, formatAddress } from "./address.ts";
 import { type Check, type CheckInput, isAgentCheck, parseCheck } from "./check.ts";
-import { checkName, checkText, Fields, invalid, isObject, unlessZero } from "./fields.ts";
+import { checkNodeName, checkText, Fields, invalid, isObject, unlessZero } from "./fields.ts";
 import {
   DEFAULT_DEREGISTER_AFTER_MS,
   MAX_CHECKS,
@@ -72,10 +72,11 @@ export function parseDefinition(input: unknown, isCheckedByAgent = false): Defin
  * a higher version into any definition that earlier releases cannot decode, such as one with a new
  * type of check. Otherwise members of those releases would unlist the instance as invalid.
  */
-export const DEFINITION_VERSION = 2;
+export const DEFINITION_VERSION = 3;
 
 /** Returns the oldest format that can represent the definition. */
-export function versionOf({ checks, needsAgent }: Definition): number {
+export function versionOf({ checks, needsAgent, node }: Definition): number {
+  if (node.includes("/")) return 3;
   const needsVersion2 = (check: Check): boolean => {
     if (check.type === "ttl") return check.ttlSeconds > MAX_INTERVAL_MS / 1000;
     if (check.type !== "http") return check.type === "static";
@@ -129,7 +130,7 @@ function readFields(fields: Fields, isStrict: boolean, isCheckedByAgent: boolean
     warningWeight: fields.integer("warningWeight", 0, MAX_WEIGHT, weight),
     tags: fields.list("tags", MAX_TAGS, (tag, path) => checkText(path, tag)),
     metadata: fields.textMap("metadata"),
-    node: node === "" ? "" : checkName("node", node),
+    node: node === "" ? "" : checkNodeName("node", node),
     checks,
     deregisterAfterMs: fields.time("deregisterAfterMs", DEFAULT_DEREGISTER_AFTER_MS),
     isCheckedByAgent,

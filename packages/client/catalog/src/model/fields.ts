@@ -35,11 +35,25 @@ export function unlessZero<Optional extends object>(fields: Optional): Partial<O
 
 /** Validates a name that becomes one segment of a key. */
 export function checkName(what: string, name: unknown): string {
+  return checkCharacters(what, name, /[/\p{Cc}\p{Cs}]/u, '"/" or control characters');
+}
+
+/** A node's name may also contain slashes; see `nodeKey`. */
+export function checkNodeName(what: string, name: unknown): string {
+  return checkCharacters(what, name, /[\p{Cc}\p{Cs}]/u, "control characters");
+}
+
+function checkCharacters(
+  what: string,
+  name: unknown,
+  forbidden: RegExp,
+  description: string,
+): string {
   if (typeof name !== "string" || name === "") throw invalid(`${what} must be a non-empty string`);
   if (name.length > MAX_NAME_LENGTH)
     throw invalid(`${what} must have at most ${MAX_NAME_LENGTH} characters`);
-  if (/[/\p{Cc}\p{Cs}]/u.test(name))
-    throw invalid(`${what} ${JSON.stringify(name)} must not contain "/" or control characters`);
+  if (forbidden.test(name))
+    throw invalid(`${what} ${JSON.stringify(name)} must not contain ${description}`);
   return name;
 }
 

@@ -75,8 +75,21 @@ export function beatKey(name: InstanceName, check: string): string {
   return `${instancePrefix(name)}beat/${check}`;
 }
 
+/** Percent-encodes the characters that separate the parts of a key or of an instance ID. */
+export function escapeName(name: string): string {
+  return name.replace(/[%/@]/g, encodeURIComponent);
+}
+
+export function unescapeName(escaped: string): string {
+  return escaped.replace(/%(?:25|2F|40)/g, decodeURIComponent);
+}
+
+/**
+ * A name with a slash is escaped, and follows an empty segment. It therefore cannot collide with a
+ * name that contains `%2F`, and releases up to 0.10.0 ignore its keys.
+ */
 export function nodeKey(node: string): string {
-  return NODES_PREFIX + node;
+  return NODES_PREFIX + (node.includes("/") ? `/${escapeName(node)}` : node);
 }
 
 /**
@@ -160,8 +173,17 @@ function parseInstanceKey(name: InstanceName, [kind, ...check]: string[]): Parse
   return isKnown ? { kind, ...name } : null;
 }
 
+/** Splits a path below the root, and restores a node name that `nodeKey` has escaped. */
+function segmentsOf(path: string): string[] {
+  if (!path.startsWith("nodes//")) return path.split("/");
+  const [escaped = "", ...rest] = path.split("/").slice(2);
+  const name = unescapeName(escaped);
+  // Any other spelling would be a second key for the same node.
+  return name.includes("/") && escapeName(name) === escaped ? ["nodes", name, ...rest] : [];
+}
+
 function parseRootKey(path: string): ParsedKey | null {
-  const [folder, name = "", ...rest] = path.split("/");
+  const [folder, name = "", ...rest] = segmentsOf(path);
   if (name === "") return null;
   const suffix = rest.length === 0 ? null : rest.join("/");
   if (folder === "services") {

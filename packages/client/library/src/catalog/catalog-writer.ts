@@ -8,6 +8,7 @@ import {
   type CheckResult,
   canCheck,
   checkName,
+  checkNodeName,
   containsSecrets,
   DEFAULT_LAYOUT,
   type Definition,
@@ -157,7 +158,7 @@ export class CatalogWriter {
   async deregister(name: InstanceName, options: CallOptions = {}): Promise<boolean> {
     if (name.service !== NODE_CHECKS) checkName("the service name", name.service);
     // Only a plain listing can have a slash in its ID.
-    if (name.id.includes("/"))
+    if (name.service !== NODE_CHECKS && name.id.includes("/"))
       return await this.#store.delete(listingKey(this.#prefix, name), options);
     const deletions: Operation[] = [
       { delete: { prefix: instancePrefix(name) } },
@@ -185,13 +186,13 @@ export class CatalogWriter {
    * Drains a node. Checkers and agents unlist the node's instances until `resumeNode()` is called.
    */
   async drainNode(node: string, reason: string, options: CallOptions = {}): Promise<void> {
-    const key = nodeDrainKey(checkName("the node name", node));
+    const key = nodeDrainKey(checkNodeName("the node name", node));
     await this.#store.put(key, JSON.stringify(this.newDrain(reason)), options);
   }
 
   /** Returns false if the node was not drained. */
   async resumeNode(node: string, options: CallOptions = {}): Promise<boolean> {
-    return await this.#store.delete(nodeDrainKey(checkName("the node name", node)), options);
+    return await this.#store.delete(nodeDrainKey(checkNodeName("the node name", node)), options);
   }
 
   /** Updates the instance's listing to match its other keys, as a checker would. */
@@ -297,7 +298,7 @@ export class CatalogWriter {
    * silently stay unlisted. Returns false if the checkers are too old to read a secrets key.
    */
   async #requireChecker(
-    { service }: InstanceName,
+    name: InstanceName,
     definition: Definition,
     options: CallOptions,
   ): Promise<boolean> {
@@ -308,8 +309,7 @@ export class CatalogWriter {
     if (other !== undefined)
       throw invalid(`the cluster's --catalog-prefix is "${other.prefix}", not "${this.#prefix}"`);
     if (definition.checks.every(({ type }) => type === "static")) return true;
-    const isChecked = (stored: Definition) =>
-      checkers.some((one) => canCheck(one, service, stored));
+    const isChecked = (stored: Definition) => checkers.some((one) => canCheck(one, name, stored));
     if (isChecked(definition))
       return isChecked({ ...definition, checks: splitSecrets(definition.checks, []).checks });
     const needsProbes = definition.checks.some(isNetworkCheck);
@@ -428,8 +428,11 @@ export class CatalogWriter {
 }
 
 function checkInstanceName({ service, id }: InstanceName): void {
-  if (service !== NODE_CHECKS) checkName("the service name", service);
-  checkName("the instance ID", id);
+  if (service === NODE_CHECKS) checkNodeName("the node name", id);
+  else {
+    checkName("the service name", service);
+    checkName("the instance ID", id);
+  }
 }
 
 function definitionOf({ service, id }: InstanceName, current: Current): Definition {

@@ -154,6 +154,13 @@ test("the same requests give equivalent responses", { skip: skipWithout("consul"
 
     "GET catalog/services?dc=none",
     "GET kv/a?dc=none",
+    "PUT kv/dc?datacenter=dc1 one",
+    "GET kv/dc",
+    "DELETE kv/dc?datacenter=dc1",
+    "PUT kv/dc?dc=none",
+    "GET kv/dc",
+    "PUT agent/check/pass/service:w2?datacenter=none",
+    "PUT agent/check/pass/service:w2?dc=none",
     "GET catalog/services?index=x",
     "GET catalog/services?wait=1",
 
@@ -186,6 +193,23 @@ test("the same requests give equivalent responses", { skip: skipWithout("consul"
     await same(`GET ${path}`);
   await both("PUT session/create", { Node: "Db1", Checks: [], NodeChecks: [] });
   for (const { json } of await both("GET session/node/db1")) assert.equal(json.length, 1);
+
+  const printable = String.fromCharCode(...Array.from({ length: 95 }, (_, at) => 32 + at));
+  for (const Node of ["rack/1", "rack%2F1", "rack/1/drain", `é${printable}`]) {
+    const name = encodeURIComponent(Node);
+    await same("PUT catalog/register", {
+      Node,
+      Address: "10.0.0.2",
+      Service: { ...Service, ID: "a/b@c%40" },
+      Check: { Name: "up", Status: "passing" },
+    });
+    await both("PUT session/create?datacenter=dc1", { Node, Checks: ["up"], NodeChecks: ["up"] });
+    for (const { json } of await both(`GET session/node/${name}`)) assert.equal(json[0].Node, Node);
+    for (const path of ["catalog/node", "health/node"]) await same(`GET ${path}/${name}`);
+  }
+  await same("PUT catalog/deregister", { Node: "rack/1" });
+  for (const path of ["catalog/nodes", "health/service/Orders", "health/node/rack/1"])
+    await same(`GET ${path}`);
 
   for (const line of ["GET status/leader", "GET status/peers"])
     for (const { text } of await both(line)) assert.match(text, /^\[?\s*"[\w.]+:\d+"\s*]?\s*$/);

@@ -1,4 +1,5 @@
 import type { NodeReport } from "@kvorum/catalog";
+import { nodeDrainKey } from "@kvorum/catalog/keys";
 import { Server } from "lucide";
 import { usePolled } from "../../api/hooks.ts";
 import { canWrite } from "../../api/session.ts";
@@ -27,7 +28,7 @@ export function NodeList({ filter }: { filter: string }) {
     </>
   );
   const action = (node: NodeReport) => {
-    if (!canWrite(`kvorum/catalog/nodes/${node.name}/drain`)) return null;
+    if (!canWrite(nodeDrainKey(node.name))) return null;
     const path = `nodes/${segment(node.name)}`;
     const target = {
       path,

@@ -7,9 +7,11 @@ import {
   CatalogError,
   checkAddress,
   checkName,
+  checkNodeName,
   checkText,
   type Definition,
   datacenterProblem,
+  escapeName,
   Fields,
   formatAddress,
   type InstanceName,
@@ -113,7 +115,7 @@ function parseYaml(text: string): unknown {
 }
 
 function readNode(fields: Fields, host: HostDefaults): NodeConfig {
-  const name = checkName("node", fields.text("node", host.name));
+  const name = checkNodeName("node", fields.text("node", host.name));
   const metadata = fields.textMap("metadata");
   const given = fields.text("address", "");
   const checks = fields.list("checks", MAX_CHECKS, (item, path) => ({ item, path }));
@@ -142,7 +144,8 @@ function readNode(fields: Fields, host: HostDefaults): NodeConfig {
 function readService(item: unknown, path: string, node: { name: string; address: string }) {
   const fields = new Fields(item, path);
   const service = checkName(`${path}.name`, fields.text("name"));
-  const id = checkName(`${path}.id`, fields.text("id", node.name));
+  const defaultId = node.name.includes("/") ? escapeName(node.name) : node.name;
+  const id = checkName(`${path}.id`, fields.text("id", defaultId));
   const given = checkAddress(`${path}.address`, fields.text("address", node.address));
   const port = fields.integer("port", 1, 65_535, given.port || undefined);
   const address = formatAddress({ host: given.host, port });

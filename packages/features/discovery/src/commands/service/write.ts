@@ -4,6 +4,7 @@ import {
   CatalogError,
   CHECKERS_PREFIX,
   checkName,
+  checkNodeName,
   type HealthState,
   type InstanceName,
   importKey,
@@ -57,7 +58,7 @@ export const grant = defineCatalogRun(
   async (session) => {
     const [role = "", service = ""] = session.args;
     checkName("the service name", service);
-    const nodes = session.flags.list("node").map((node) => checkName("the node name", node));
+    const nodes = session.flags.list("node").map((node) => checkNodeName("the node name", node));
     const { etcd, layout } = await openCatalog(session);
     const access: Access = session.flags.bool("read-only") ? "read" : "read and write";
     const permissions = [

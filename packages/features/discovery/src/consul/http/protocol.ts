@@ -1,6 +1,6 @@
 /** The routing and the response format of the Consul API. */
 
-import { type CatalogView, checkAddress, checkName, parseAddress } from "@kvorum/catalog";
+import { type CatalogView, checkAddress, checkNodeName, parseAddress } from "@kvorum/catalog";
 import {
   auditRequest,
   chargeRead,
@@ -224,7 +224,7 @@ function originOf(exchange: HttpExchange) {
   if (node === undefined) return { clientHost, node: clientHost, isFromAgent: false };
   return {
     clientHost: checkAddress(NODE_ADDRESS_HEADER, exchange.header(NODE_ADDRESS_HEADER) ?? "").host,
-    node: checkName(NODE_HEADER, percentDecode(node).toString()),
+    node: checkNodeName(NODE_HEADER, percentDecode(node).toString()),
     isFromAgent: true,
   };
 }

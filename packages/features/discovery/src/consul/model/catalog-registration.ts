@@ -1,6 +1,6 @@
 /** Parses the body of `catalog/register`, which describes a node that has no agent. */
 
-import { checkName, Fields, isObject, shortReason } from "@kvorum/catalog";
+import { checkNodeName, Fields, isObject, shortReason } from "@kvorum/catalog";
 import { httpError, unsupported } from "../errors.ts";
 import { BodyFields, isUnset, withEmptyStrings } from "./body-fields.ts";
 import { type CheckRegistration, parseStatus } from "./check-registration.ts";
@@ -63,7 +63,7 @@ function readNode(fields: BodyFields, datacenter: string): string {
   fields.skip("WriteRequest");
   const node = fields.string("Node");
   if (node === "") throw httpError(400, "Must provide node");
-  return checkName("the node name", node);
+  return checkNodeName("the node name", node);
 }
 
 function parseStaticCheck(body: unknown, node: string) {

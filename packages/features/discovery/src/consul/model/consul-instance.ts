@@ -1,6 +1,13 @@
 /** How the catalog stores the parts of a Consul registration that it has no fields for. */
 
-import { checkName, type Instance, isObject, unlessZero } from "@kvorum/catalog";
+import {
+  checkName,
+  escapeName,
+  type Instance,
+  isObject,
+  unescapeName,
+  unlessZero,
+} from "@kvorum/catalog";
 import { httpError } from "../errors.ts";
 
 export type TaggedAddresses = Readonly<Record<string, { Address: string; Port: number }>>;
@@ -44,18 +51,26 @@ export function detailsOf({ definition }: Instance): ConsulDetails {
 
 /**
  * Returns the catalog's ID for a service ID. Consul's IDs are unique only within a node and may
- * contain slashes, so the result is `<ID>@<node>` with each slash encoded.
+ * contain slashes, so the result is `<ID>@<node>` with each slash encoded. Any such ID could
+ * belong to a node without a slash, so a node with one has `<ID>%%<node>`, with both parts escaped.
  *
  * @param node - null if IDs are unique in the whole cluster.
  */
 export function catalogIdOf(serviceId: string, node: string | null): string {
   if (serviceId.includes("%2F")) throw httpError(400, 'The service ID must not contain "%2F"');
   const id = checkName("the service ID", serviceId.replaceAll("/", "%2F"));
-  return node === null ? id : `${id}@${node}`;
+  if (node === null) return id;
+  const unique = (node.includes("/") ? escapeName(serviceId) : id) + suffixOf(node);
+  return checkName("the instance ID", unique);
 }
+
+const suffixOf = (node: string): string =>
+  node.includes("/") ? `%%${escapeName(node)}` : `@${node}`;
 
 /** Returns the service ID that the client chose. This needs only the listing. */
 export function serviceIdOf({ id, node }: Instance): string {
-  const hasNode = node !== "" && id.endsWith(`@${node}`);
-  return (hasNode ? id.slice(0, -node.length - 1) : id).replaceAll("%2F", "/");
+  const suffix = suffixOf(node);
+  const hasNode = node !== "" && id.endsWith(suffix);
+  const encoded = hasNode ? id.slice(0, -suffix.length) : id;
+  return hasNode && node.includes("/") ? unescapeName(encoded) : encoded.replaceAll("%2F", "/");
 }

@@ -153,16 +153,20 @@ async function writeService(
       `The service ${JSON.stringify(id)} was registered through the agent routes without EnableTagOverride`,
     );
   }
-  await editor.write(
-    { service, id: catalogIdOf(id, node) },
-    {
-      ...definition,
-      node,
-      checks: mergeChecks(previous[0]?.definition?.checks ?? [], checks),
-      deregisterAfterMs: 0,
-      extra: extraOf({ ...details, isExternal: true }),
-    },
-  );
+  const name = { service, id: catalogIdOf(id, node) };
+  // The service `a@b` on the node `c` has the same keys as the service `a` on the node `b@c`.
+  if ((catalog.view.local.instance(service, name.id)?.node || node) !== node)
+    throw httpError(
+      409,
+      `The instance ${JSON.stringify(name.id)} belongs to another node; use another service ID`,
+    );
+  await editor.write(name, {
+    ...definition,
+    node,
+    checks: mergeChecks(previous[0]?.definition?.checks ?? [], checks),
+    deregisterAfterMs: 0,
+    extra: extraOf({ ...details, isExternal: true }),
+  });
   // The ID has moved to another service.
   for (const other of previous)
     if (other.service !== service) await editor.writer.deregister(other);
