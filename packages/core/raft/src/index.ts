@@ -2,6 +2,7 @@
 
 export { decodeConfChange, isConfChangeEntry } from "./confchange/conf-change.ts";
 export type { ReadState } from "./core.ts";
+export { isForced } from "./election.ts";
 export { DEFAULT_MAX_MESSAGE_BYTES } from "./limits.ts";
 export { LostEntriesError } from "./log.ts";
 export { messageTypeName } from "./logging.ts";

@@ -62,10 +62,10 @@ export const MAX_FORWARDED_BYTES = 64 << 20;
 export const FORWARDED_WAIT_MS = 5000;
 
 /**
- * A half-closed caller's write is resubmitted only up to this age. After that, the client may have
- * timed out, disconnected and sent a newer write.
+ * An HTTP client's write is resubmitted only up to this age, which covers a fast failover. After that,
+ * the client may have timed out and sent a newer write.
  */
-export const HALF_CLOSED_RESUBMIT_MS = 500;
+export const MAX_HTTP_RESUBMIT_AGE_MS = 500;
 
 /** After this many missed heartbeats, a follower holds its proposals until a leader contacts it. */
 export const MAX_MISSED_HEARTBEATS = 3;

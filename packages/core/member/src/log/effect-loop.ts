@@ -282,7 +282,7 @@ export class EffectLoop {
   receive(messages: readonly raftpb.Message[], backlogMs = 0): void {
     this.run(() => {
       for (const message of messages) {
-        this.#queue.contact.received(message.from);
+        this.#queue.received(message);
         if (message.type === MessageType.MsgApp) {
           this.#applying.expect(message.commit);
           this.commits.received(message, backlogMs);

@@ -12,7 +12,7 @@ import { RequestError } from "@kvorum/proto";
 import type { Counter } from "@kvorum/telemetry";
 import type { RedirectFilter, Waiter } from "../common/interfaces.ts";
 import { MAX_RETAINED_BYTES } from "../common/limits.ts";
-import { type Loss, mayResubmit } from "./resubmission-rule.ts";
+import { type LossCause, mayResubmit } from "./resubmission-rule.ts";
 
 /** Only a call's writes and lease grants can be bound to a term. */
 export type ProposalKind = "write" | "lease grant" | "unbindable";
@@ -23,7 +23,7 @@ export type ProposalKind = "write" | "lease grant" | "unbindable";
  * - `bound`: forwarded with its term, so that only that term's leader can append it.
  * - `unbound`: forwarded without a term, so that any later leader can append it too.
  *
- * An `appended` or `bound` write returns to `queued` if it is lost and may be submitted again.
+ * An `appended` or `bound` write returns to `queued` if it is lost.
  */
 type State = "queued" | "appended" | "bound" | "unbound";
 
@@ -37,9 +37,10 @@ interface Pending {
   term: number;
   /** The entry of a write, while it is in flight and may be submitted again. */
   data: Uint8Array | null;
-  /** Whether it has returned to `queued` at least once. */
-  isRequeued: boolean;
-  lossCause: Loss["cause"];
+  /** The latest term that has followed `term` through leadership transfers alone. */
+  transferredTerm: number;
+  /** Why it last returned to `queued`, or null if it never has. */
+  lossCause: LossCause | null;
 }
 
 /** Whether the proposal can enter the log only in its term. */
@@ -53,9 +54,9 @@ function moveTo(pending: Pending, state: State): void {
   pending.state = state;
 }
 
-function lossOf({ waiter, proposedMs, lossCause }: Pending, nowMs: number): Loss {
-  assert(waiter.origin !== undefined, "a bound write has no call");
-  return { requester: waiter.origin.requester, ageMs: nowMs - proposedMs, cause: lossCause };
+function causeOfLoss({ state, transferredTerm }: Pending, nextTerm: number): LossCause {
+  if (transferredTerm >= nextTerm) return "transfer";
+  return state === "appended" ? "deposed" : "lost leader";
 }
 
 /** A write that is not in the log, and whose earlier submission can never enter it. */
@@ -94,8 +95,8 @@ export class PendingRequests {
       state: "queued",
       term: 0,
       data: null,
-      isRequeued: false,
-      lossCause: "transfer",
+      transferredTerm: 0,
+      lossCause: null,
     });
     assert(this.#pending.size > size, "a request ID is already pending");
   }
@@ -117,7 +118,15 @@ export class PendingRequests {
 
   /** Whether a write has been queued again at least once. */
   isRequeued(idLow: number): boolean {
-    return this.#pending.get(idLow)?.isRequeued === true;
+    return (this.#pending.get(idLow)?.lossCause ?? null) !== null;
+  }
+
+  /** Whether a requeued write may be submitted now. */
+  mayResubmit(idLow: number, nowMs: number): boolean {
+    const { lossCause, waiter, proposedMs } = this.#pending.get(idLow)!;
+    assert(lossCause !== null, "the write was not lost");
+    const { origin } = waiter;
+    return origin !== undefined && mayResubmit(lossCause, origin.requester, nowMs - proposedMs);
   }
 
   /** Whether a caller is still waiting for the outcome. */
@@ -165,7 +174,7 @@ export class PendingRequests {
     for (let pending = this.#pending.first; pending !== undefined; pending = this.#pending.first) {
       if (pending.proposedMs >= beforeMs) break;
       this.withdraw(pending.idLow);
-      const isUnseen = pending.state === "queued" && !pending.isRequeued;
+      const isUnseen = pending.state === "queued" && pending.lossCause === null;
       pending.waiter.failed(errorOf(pending.proposedMs, isUnseen));
       expired++;
     }
@@ -181,6 +190,7 @@ export class PendingRequests {
     const isBound =
       data !== null && pending.kind !== "unbindable" && this.#retainedBytes < MAX_RETAINED_BYTES;
     pending.term = term;
+    pending.transferredTerm = term;
     if (isLeader) moveTo(pending, "appended");
     else moveTo(pending, isBound ? "bound" : "unbound");
     if (isBound) {
@@ -188,6 +198,17 @@ export class PendingRequests {
       this.#retainedBytes += data.length;
     }
     return isBound;
+  }
+
+  /**
+   * Records that the leader of `term` has asked a successor to campaign.
+   * @param isHandingOver - whether this member is a leader whose transfer has not timed out.
+   */
+  markTransferred(term: number, isHandingOver: boolean): void {
+    for (const pending of this.#pending) {
+      const hasTimedOut = pending.state === "appended" && pending.term === term && !isHandingOver;
+      if (pending.transferredTerm === term && !hasTimedOut) pending.transferredTerm++;
+    }
   }
 
   /** Call when a snapshot replaces the store. It may contain any write that is in flight. */
@@ -199,19 +220,19 @@ export class PendingRequests {
    * Call when an entry or snapshot of `term` is applied, after which no entry of an earlier term can
    * follow. Returns the writes to queue again, in order, and the IDs of the proposals to fail.
    */
-  collectLost(term: number, nowMs: number): { writes: LostWrite[]; failedIds: number[] } {
+  collectLost(term: number): { writes: LostWrite[]; failedIds: number[] } {
     const writes: LostWrite[] = [];
     const failedIds: number[] = [];
     for (const pending of this.#pending) {
       if (!isConfined(pending) || pending.term >= term) continue;
       const { idLow, data, waiter } = pending;
-      if (data === null || waiter.isWanted === false || !mayResubmit(lossOf(pending, nowMs))) {
+      if (data === null || waiter.isWanted === false) {
         failedIds.push(idLow);
         continue;
       }
       this.#releaseData(pending);
+      pending.lossCause = causeOfLoss(pending, term);
       moveTo(pending, "queued");
-      pending.isRequeued = true;
       writes.push({ idLow, data });
     }
     return { writes, failedIds };
@@ -231,10 +252,8 @@ export class PendingRequests {
    */
   markOrphaned(): void {
     this.#orphanedIds = [];
-    for (const pending of this.#pending) {
-      const { idLow, kind, state } = pending;
+    for (const { idLow, kind, state } of this.#pending) {
       if (state === "queued") continue;
-      pending.lossCause = "lost leader";
       const isUnboundGrant = kind === "lease grant" && state === "unbound";
       if (!this.isFromClient(idLow) || isUnboundGrant) this.#orphanedIds.push(idLow);
     }

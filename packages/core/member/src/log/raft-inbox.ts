@@ -25,7 +25,13 @@
 
 import { assert, type Clock } from "@kvorum/base";
 import { DecodeError, RequestError, raftpb } from "@kvorum/proto";
-import { isConfChangeEntry, payloadSizeBytes, type RawNode } from "@kvorum/raft";
+import {
+  isConfChangeEntry,
+  isForced,
+  MessageType,
+  payloadSizeBytes,
+  type RawNode,
+} from "@kvorum/raft";
 import type { RedirectFilter } from "../common/interfaces.ts";
 import {
   FORWARDED_WAIT_MS,
@@ -156,12 +162,23 @@ export class RaftInbox {
    * terms again, and fails the lost proposals that cannot be resubmitted.
    */
   requeueLost(term: number): void {
-    const { writes, failedIds } = this.#proposals.collectLost(term, this.#clock.monotonicMs());
+    const { writes, failedIds } = this.#proposals.collectLost(term);
     this.#ids = writes.map(({ idLow }) => idLow).concat(this.#ids);
     this.#entries = writes.map(({ data }) => data).concat(this.#entries);
     for (const { data } of writes) this.#entriesBytes += data.length;
     this.#heldCount = 0;
     this.#proposals.failLost(failedIds);
+  }
+
+  /** Call before raft processes a peer's message, while an outgoing leader still knows its transfer. */
+  received(message: raftpb.Message): void {
+    this.contact.received(message.from);
+    const { type, term } = message;
+    if (type === MessageType.MsgVote && isForced(message)) {
+      this.#proposals.markTransferred(term - 1, this.#node.leadTransferee !== 0n);
+    } else if (type === MessageType.MsgTimeoutNow && term === this.#node.term) {
+      this.#proposals.markTransferred(term, false);
+    }
   }
 
   addChange(change: raftpb.ConfChange, isWanted: () => boolean): void {
@@ -190,7 +207,7 @@ export class RaftInbox {
   propose(): void {
     if (this.isEmpty) return;
     const mayHaveGo = this.#options.mayHaveGo();
-    if (mayHaveGo) this.#failRequeued(this.#ids);
+    this.#failUnsafeResubmissions(mayHaveGo);
     this.#dropUnwanted();
     let capacityBytes = this.#capacityBytes;
     if (capacityBytes > 0) {
@@ -242,13 +259,19 @@ export class RaftInbox {
     for (const one of batches) this.#submit(one);
   }
 
-  #failRequeued(ids: readonly number[]): void {
-    this.#proposals.failLost(ids.filter((id) => this.#proposals.isRequeued(id)));
+  /** Runs before every submission, because a requeued write ages while it is held. */
+  #failUnsafeResubmissions(mayHaveGo: boolean): void {
+    const proposals = this.#proposals;
+    for (const id of this.#ids) {
+      if (!proposals.isRequeued(id)) continue;
+      if (mayHaveGo || !proposals.mayResubmit(id, this.#clock.monotonicMs()))
+        proposals.failLost([id]);
+    }
   }
 
   #submit({ isBound, ids, entries }: Batch): void {
     if (this.#node.propose(entries, isBound) === null) return;
-    this.#failRequeued(ids);
+    this.#proposals.failLost(ids.filter((id) => this.#proposals.isRequeued(id)));
     // While the inbox is open, raft rejects entries only on a removed leader or at the limit on
     // uncommitted bytes.
     const error = new RequestError(this.#node.isRemovedLeader ? "NoLeader" : "TooManyRequests");

@@ -16,15 +16,19 @@ for (const [cause, name, ...expected] of [
   ["transfer", "gRPC", true, true],
   ["transfer", "HTTP", true, true],
   ["transfer", "half-closed", true, false],
+  ["deposed", "member", true, true],
+  ["deposed", "gRPC", false, false],
+  ["deposed", "HTTP", false, false],
+  ["deposed", "half-closed", false, false],
   ["lost leader", "member", true, true],
   ["lost leader", "gRPC", true, true],
-  ["lost leader", "HTTP", true, true],
+  ["lost leader", "HTTP", true, false],
   ["lost leader", "half-closed", false, false],
 ] as const) {
   test(`resubmission: ${cause}, ${name}`, () => {
     const requester = REQUESTERS[name];
     assert.deepEqual(
-      [500, 501].map((ageMs) => mayResubmit({ requester, ageMs, cause })),
+      [500, 501].map((ageMs) => mayResubmit(cause, requester, ageMs)),
       expected,
     );
   });

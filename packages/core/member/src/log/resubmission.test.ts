@@ -2,11 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
-import { RequestError } from "@kvorum/proto";
-import type { RawNode } from "@kvorum/raft";
+import { RequestError, raftpb } from "@kvorum/proto";
+import { MessageType, type RawNode } from "@kvorum/raft";
 import {
-  HALF_CLOSED_RESUBMIT_MS,
+  MAX_HTTP_RESUBMIT_AGE_MS,
   MAX_PROPOSAL_MESSAGES,
   MAX_RETAINED_BYTES,
 } from "../common/limits.ts";
@@ -62,7 +63,12 @@ function setUp() {
     return events.splice(0);
   }
   const nextTerm = () => inbox.requeueLost(++node.term);
-  return { state, clock, node, proposals, inbox, add, submit, nextTerm };
+  const receive = (type: number, term: number, context: Uint8Array | null = null) =>
+    inbox.received({ ...raftpb.createMessage(), type, term, context });
+  /** Receives the vote request of a transfer's target. */
+  const transfer = (term = node.term + 1) =>
+    receive(MessageType.MsgVote, term, utf8ToBytes("CampaignTransfer"));
+  return { state, clock, node, proposals, inbox, add, submit, nextTerm, receive, transfer };
 }
 
 test("lost writes are submitted again once per term and in order, unlike other proposals", () => {
@@ -93,23 +99,82 @@ test("after a lost leader, a caller that has left or half-closed gets no second 
 });
 
 test("after a leadership transfer, a half-closed caller's write is submitted again", () => {
-  const { add, submit, nextTerm } = setUp();
+  const { add, submit, nextTerm, transfer } = setUp();
   const [canceled, halfClosed] = [add(1), add(2)];
   submit();
   canceled.isWanted = false;
   halfClosed.origin!.requester.mayHaveLeft = true;
+  transfer();
   nextTerm();
   assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "bound 2"]);
 });
 
 test("a leadership transfer does not resubmit the write of a client that may have timed out", () => {
-  const { clock, add, submit, nextTerm } = setUp();
+  const { clock, add, submit, nextTerm, transfer } = setUp();
   const [old, , recent] = [add(1), add(2), add(3)];
   submit();
   old.origin!.requester.mayHaveLeft = recent.origin!.requester.mayHaveLeft = true;
-  clock.advance(HALF_CLOSED_RESUBMIT_MS + 3);
+  clock.advance(MAX_HTTP_RESUBMIT_AGE_MS + 3);
+  transfer();
   nextTerm();
   assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "bound 2 3"]);
+});
+
+const ELECTIONS: [string, boolean, (fixture: ReturnType<typeof setUp>) => unknown][] = [
+  ["an election that it missed", false, () => {}],
+  ["an ordinary vote request", false, ({ receive }) => receive(MessageType.MsgVote, 2)],
+  ["a transfer to it", true, ({ receive }) => receive(MessageType.MsgTimeoutNow, 1)],
+  [
+    "a stale transfer to it",
+    false,
+    ({ node, receive }) => [node.term++, receive(MessageType.MsgTimeoutNow, 1), node.term--],
+  ],
+  ["two transfers", true, ({ node, transfer }) => [transfer(), node.term++, transfer()]],
+  ["a transfer and a loss", false, ({ node, transfer }) => [transfer(), transfer(), node.term++]],
+  ["a loss and a transfer", false, ({ transfer }) => transfer(3)],
+];
+for (const [name, isResubmitted, elect] of ELECTIONS) {
+  test(`a follower ${isResubmitted ? "resubmits" : "fails"} an old HTTP write after ${name}`, () => {
+    const fixture = setUp();
+    const { clock, add, submit, nextTerm } = fixture;
+    add(1);
+    submit();
+    clock.advance(1000);
+    elect(fixture);
+    nextTerm();
+    assert.deepEqual(submit(), [isResubmitted ? "bound 1" : "1 TimeoutDueToLeaderFail"]);
+  });
+}
+
+for (const [name, leadTransferee, expected] of [
+  ["is in progress", 3n, "bound 1"],
+  ["has timed out", 0n, "1 TimeoutDueToLeaderFail"],
+] as const) {
+  test(`a leader's own write is lost when its transfer ${name}`, () => {
+    const { node, add, submit, nextTerm, transfer } = setUp();
+    node.role = "leader";
+    add(1);
+    submit();
+    node.leadTransferee = leadTransferee;
+    transfer();
+    Object.assign(node, { role: "follower", leadTransferee: 0n, term: 2 });
+    transfer();
+    nextTerm();
+    assert.deepEqual(submit(), [expected]);
+  });
+}
+
+test("a requeued HTTP write fails if it is held until it is too old", () => {
+  const { clock, node, add, submit, nextTerm } = setUp();
+  add(1);
+  add(2);
+  submit();
+  node.canReachLead = false;
+  nextTerm();
+  assert.deepEqual(submit(), []);
+  clock.advance(MAX_HTTP_RESUBMIT_AGE_MS + 2);
+  node.canReachLead = true;
+  assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "bound 2"]);
 });
 
 test("a proposal that is in flight cannot be submitted a second time", () => {

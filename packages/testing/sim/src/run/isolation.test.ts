@@ -76,12 +76,12 @@ for (const role of ["follower", "leader"] as const) {
     assert.equal(late.error, errorTable.NoLeader.text);
     heal();
     await run(3000);
-    // A deposed leader submits its write again. The follower's is lost without a change of term.
-    assert.match(seen.error, role === "leader" ? /^$/ : /timed out/);
+    // A deposed leader fails its write. The follower's is lost without a change of term.
+    assert.match(seen.error, role === "leader" ? /previous leader failure/ : /timed out/);
     assert.ok(oldClient.response.length > 0);
     const next = call(victim, "KV/Put", PUT, GO);
     await run(100);
-    assert.equal(pb.decodePutResponse(next.response).header?.revision, role === "leader" ? 3 : 2);
+    assert.equal(pb.decodePutResponse(next.response).header?.revision, 2);
   });
 }
 

@@ -130,7 +130,7 @@ export class SessionRoutes {
     const session = await this.#find(request);
     if (session !== null)
       await request.audited("write", sessionKey(session.id), () =>
-        this.#reaper.destroy(session.id),
+        this.#reaper.destroy(session.id, request.calls.caller.sender),
       );
     return jsonReply(true);
   }

@@ -5,7 +5,7 @@
  */
 
 import { kv, lease as leases, pause } from "@kvorum/client";
-import { Calls, intersect, isProblem, keyAfter, ofPrefix } from "@kvorum/feature-kit";
+import { type Caller, Calls, intersect, isProblem, keyAfter, ofPrefix } from "@kvorum/feature-kit";
 import type { CatalogFollower } from "@kvorum/library/catalog";
 import type { Init, etcdserverpb as pb } from "@kvorum/proto";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
@@ -81,11 +81,16 @@ export class SessionReaper {
     }
   }
 
-  /** Deletes a session if it exists, and releases its locks. @throws Problem */
-  async destroy(id: string): Promise<void> {
+  /**
+   * Deletes a session if it exists, and releases its locks.
+   * @param sender - the client that requested the deletion. The later steps are cleanup.
+   * @throws Problem
+   */
+  async destroy(id: string, sender?: Caller["sender"]): Promise<void> {
     const key = sessionKey(id);
     const stored = new Snapshot(this.#calls).read(key);
-    if (stored !== null) await this.#calls.call(kv.deleteRange, { key });
+    if (stored !== null)
+      await new Calls(this.#host, { identity: "system", sender }).call(kv.deleteRange, { key });
     while (await this.#releaseNext(id));
     // Deleting the key first keeps this method idempotent. The lease would also expire by itself.
     if (stored !== null && stored.lease !== 0n) await this.#revoke(stored.lease);
