@@ -14,7 +14,7 @@
  * 12.1.
  */
 
-import type { Clock, Random, Timers } from "@kvorum/base";
+import { type Clock, type Random, type Timers, VIA_METADATA } from "@kvorum/base";
 import { allowManyListeners } from "@kvorum/base/system";
 import {
   DecodeError,
@@ -106,6 +106,8 @@ export interface CallOptions {
    * connected. Requires `probesLiveness`.
    */
   readonly failsIfFrozen?: boolean;
+  /** Set by a proxy whose HTTP client can time out without canceling the call. */
+  readonly isForHttpClient?: boolean;
 }
 
 interface AttemptOptions extends CallOptions {
@@ -529,6 +531,7 @@ export class Client {
   #metadata(options: CallOptions, followsRedirects = false, isRetry = false): CallMetadata {
     const metadata: [string, string][] = [["client-api-version", CLIENT_API_VERSION]];
     if (options.requireLeader === true) metadata.push(["hasleader", "true"]);
+    if (options.isForHttpClient === true) metadata.push([VIA_METADATA, "http"]);
     if (followsRedirects && this.#endpoints.length > 1)
       metadata.push([REDIRECT_METADATA, "true"], [RETRY_METADATA, String(isRetry)]);
     const token = options.token ?? this.#token;

@@ -44,7 +44,13 @@ export { importFitsQuota, neededQuotaBytes } from "./import-quota.ts";
 export type { Clock, Random, TimerHandle, Timers } from "./ports.ts";
 export { keyAfterPrefix, prefixEnd } from "./prefix-end.ts";
 export { KVORUM_COMMIT, KVORUM_VERSION } from "./release.ts";
-export { GRPC_REQUESTER, MEMBER_REQUESTER, type Requester } from "./requester.ts";
+export {
+  GRPC_REQUESTER,
+  HTTP_REQUESTER,
+  MEMBER_REQUESTER,
+  type Requester,
+  VIA_METADATA,
+} from "./requester.ts";
 export { BUDGET_MS, type EventLoop, type Priority, Scheduler, type Task } from "./scheduler.ts";
 export { SeededRandom } from "./seeded-random.ts";
 export { SequenceMap } from "./sequence-map.ts";

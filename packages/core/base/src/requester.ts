@@ -14,4 +14,8 @@ export interface Requester {
 }
 
 export const GRPC_REQUESTER: Requester = { via: "grpc", mayHaveLeft: false };
+export const HTTP_REQUESTER: Requester = { via: "http", mayHaveLeft: false };
 export const MEMBER_REQUESTER: Requester = { via: "member", mayHaveLeft: false };
+
+/** A proxy sets this gRPC metadata to `http` on the calls that it makes for an HTTP client. */
+export const VIA_METADATA = "kvorum-via";

@@ -48,6 +48,7 @@ export class Upstream {
     return await this.client.unary(method, request as never, {
       timeoutMs: call.deadlineMs,
       signal: CallSignal.of(call),
+      isForHttpClient: call.requester.via === "http",
       failsIfFrozen: true,
       token: tokenOf(call),
       requireLeader: needsLeader(call),

@@ -12,8 +12,10 @@ import {
   concatBytes,
   EMPTY_BYTES,
   GRPC_REQUESTER,
+  HTTP_REQUESTER,
   messageOf,
   type Requester,
+  VIA_METADATA,
 } from "@kvorum/base";
 import { SlabCopier } from "../core/byte-copy.ts";
 import type { HeaderList } from "../core/hpack-decoder.ts";
@@ -120,7 +122,7 @@ export class ServerCall
   }
 
   get requester(): Requester {
-    return GRPC_REQUESTER;
+    return this.metadata(VIA_METADATA) === "http" ? HTTP_REQUESTER : GRPC_REQUESTER;
   }
 
   get peer(): Peer {
