@@ -1,13 +1,15 @@
 /**
- * Checks that no request is applied twice, and that no client's write is applied after it has failed
- * before its timeout. Entries are identified by their data, which includes the request ID.
+ * Checks that no request is applied twice, that no client's write is applied after it has failed
+ * before its timeout, and that no abandoned write is submitted again if decision 0019 excludes that.
+ * Entries are identified by their data, which includes the request ID.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
-import { PendingRequests } from "@kvorum/member";
-import type { RawNode } from "@kvorum/raft";
+import { PendingRequests, type RequestOrigin } from "@kvorum/member";
+import { type Message, MessageType, type RawNode } from "@kvorum/raft";
 import type { Member } from "@kvorum/server-core/member";
 import { type CommittedEntry, EntryParser } from "@kvorum/store";
+import { isAbandoned } from "../cluster/calls.ts";
 import { followEntries } from "./applied-entries.ts";
 
 interface Submission {
@@ -18,14 +20,31 @@ interface Submission {
   failure: { readonly code: string; readonly index: number } | null;
 }
 
+/** A client's write on the member that received it. */
+interface ClientWrite {
+  readonly origin: RequestOrigin;
+  readonly proposedMs: number;
+  /** The member's state when it last submitted the write. */
+  last: { readonly term: number; readonly isLeader: boolean } | null;
+}
+
+/** The documented limit. It is not imported, so that a change of the member's constant is found. */
+const MAX_HTTP_AGE_MS = 500;
+
 export class SubmittedWrites {
   resubmittedCount = 0;
   readonly #violation: (text: string) => void;
   readonly #submissions = new Map<string, Submission>();
+  /** The terms whose leader asked a successor to campaign. */
+  readonly #transferredTerms = new Set<number>();
   #appliedIndex = 0;
 
   constructor(violation: (text: string) => void) {
     this.#violation = violation;
+  }
+
+  sent({ type, term }: Message): void {
+    if (type === MessageType.MsgTimeoutNow) this.#transferredTerms.add(term);
   }
 
   follow(member: Member, node: RawNode): void {
@@ -39,6 +58,11 @@ export class SubmittedWrites {
         parser.parse(data);
         const idLow = Number(BigInt.asUintN(48, parser.requestId));
         if (!isBound) unbound.add(idLow);
+        const write = writes.get(idLow);
+        if (write !== undefined) {
+          this.#checkAbandoned(write, member.nowMs);
+          write.last = { term: node.term, isLeader: node.role === "leader" };
+        }
         if (seen.has(data)) {
           this.resubmittedCount++;
           continue;
@@ -48,13 +72,21 @@ export class SubmittedWrites {
       }
       return proposeEntries(entries, isBound);
     };
-    followEarlyFailures(member, (idLow, code, isGrant) => {
+    const writes = followClientWrites(member, (idLow, code, isGrant) => {
       // An unbound lease grant may be applied late, because it overwrites nothing.
       if (isGrant && unbound.has(idLow)) return;
       const submission = byId.get(idLow);
       if (submission !== undefined) submission.failure = { code, index: this.#appliedIndex };
     });
     followEntries(member.store, { before: () => {}, applied: (entry) => this.#applied(entry) });
+  }
+
+  #checkAbandoned({ origin, proposedMs, last }: ClientWrite, nowMs: number): void {
+    if (last === null || !isAbandoned(origin) || this.#transferredTerms.has(last.term)) return;
+    const ageMs = Math.floor(nowMs - proposedMs);
+    if (last.isLeader) this.#violation("a deposed leader resubmitted an abandoned write");
+    else if (origin.requester.via === "http" && ageMs > MAX_HTTP_AGE_MS)
+      this.#violation(`an abandoned HTTP write was resubmitted after ${ageMs} ms`);
   }
 
   #add(data: Uint8Array): Submission {
@@ -82,16 +114,21 @@ export class SubmittedWrites {
   }
 }
 
-/** Reports the clients' writes that fail for another reason than their timeout or a shutdown. */
-function followEarlyFailures(
+/**
+ * Returns the clients' writes by ID, and reports those that fail for another reason than their timeout
+ * or a shutdown.
+ */
+function followClientWrites(
   member: Member,
   report: (idLow: number, code: string, isGrant: boolean) => void,
-): void {
+): ReadonlyMap<number, ClientWrite> {
+  const writes = new Map<number, ClientWrite>();
   const pending = capturePendingRequests(member);
   const add = pending.add.bind(pending);
   pending.add = (idLow, waiter, nowMs, kind) => {
     add(idLow, waiter, nowMs, kind);
     if (waiter.origin === undefined) return;
+    writes.set(idLow, { origin: waiter.origin, proposedMs: nowMs, last: null });
     const failed = waiter.failed.bind(waiter);
     waiter.failed = (error) => {
       const isEarly = member.nowMs - nowMs < member.requestTimeoutMs;
@@ -100,6 +137,7 @@ function followEarlyFailures(
       failed(error);
     };
   };
+  return writes;
 }
 
 /** Works like `captureNode`: a redirect that selects nothing calls the patched method. */

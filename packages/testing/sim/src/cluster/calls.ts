@@ -5,7 +5,7 @@
  * not yet consumed.
  */
 
-import { concatBytes, GRPC_REQUESTER, type TimerHandle } from "@kvorum/base";
+import { concatBytes, GRPC_REQUESTER, HTTP_REQUESTER, type TimerHandle } from "@kvorum/base";
 import type { CancelReason, Peer, Route, StreamCall, UnaryCall } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
 import type { Process } from "../environment/process.ts";
@@ -48,6 +48,25 @@ export interface WireOptions {
 }
 
 export type CallMetadata = Readonly<Record<string, string>>;
+
+/**
+ * When a client's cancellation reaches the member: `late` is a gRPC client whose link stalls, and `never`
+ * is an HTTP client behind a proxy that keeps the request open.
+ */
+export type Departure = "prompt" | "late" | "never";
+
+const LATE_DEPARTURE_MS = 3000;
+
+export interface UnaryOptions {
+  readonly timeoutMs: number | null;
+  readonly metadata?: CallMetadata;
+  readonly departure?: Departure;
+}
+
+/** Whether the client of a member's call has canceled it, even if the member does not know that. */
+export function isAbandoned(call: unknown): boolean {
+  return call instanceof ServerUnary && call.hasClientLeft;
+}
 
 let connectionsCount = 0;
 
@@ -97,7 +116,7 @@ export class ClientConnection {
   unary(
     path: string,
     request: Uint8Array,
-    options: { readonly timeoutMs: number | null; readonly metadata?: CallMetadata },
+    options: UnaryOptions,
     receiver: UnaryReceiver,
   ): () => void {
     let isOpen = true;
@@ -117,6 +136,8 @@ export class ClientConnection {
       responded: (message) => this.#back(() => once(() => receiver.responded(message))),
       failed: (error) => this.#back(() => once(() => receiver.failed(error))),
     });
+    const { departure = "prompt" } = options;
+    if (departure === "never") server.requester = HTTP_REQUESTER;
     this.#there(() => {
       if (!server.isOpen) return;
       const route = this.#life.find(path);
@@ -130,7 +151,10 @@ export class ClientConnection {
     });
     return () =>
       once(() => {
-        this.#there(() => server.cancel("canceled"));
+        server.hasClientLeft = true;
+        const cancel = (): void => this.#there(() => server.cancel("canceled"));
+        if (departure === "prompt") cancel();
+        else if (departure === "late") this.#wire.scheduler.after(LATE_DEPARTURE_MS, cancel);
       });
   }
 
@@ -273,6 +297,7 @@ abstract class ServerCall {
 }
 
 class ServerUnary extends ServerCall implements UnaryCall {
+  hasClientLeft = false;
   readonly #client: {
     responded(message: Uint8Array): void;
     failed(error: CallFailure): void;

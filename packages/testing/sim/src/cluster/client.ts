@@ -13,7 +13,7 @@ import {
 } from "@kvorum/testkit";
 import type { Scheduler } from "../environment/scheduler.ts";
 import type { Trace } from "../environment/trace.ts";
-import type { ClientConnection, StreamReceiver } from "./calls.ts";
+import type { ClientConnection, Departure, StreamReceiver } from "./calls.ts";
 import { ClientWatches } from "./client-watches.ts";
 import type { SimulatedCluster, SimulatedMember } from "./cluster.ts";
 import type { Credentials } from "./credentials.ts";
@@ -28,6 +28,9 @@ const RETRY_MS = 40;
  * twice.
  */
 const repeatable: ReadonlySet<string> = new Set(["Put", "DeleteRange"]);
+
+/** Assigned to the clients round-robin. */
+const DEPARTURES: readonly Departure[] = ["prompt", "late", "never", "prompt"];
 
 export interface ClientOptions {
   readonly number: number;
@@ -221,11 +224,12 @@ export class SimulatedClient {
       cancel = () => stream.cancel();
       return;
     }
-    const deadlineMs = random.below(2) === 0 ? timeoutMs : null;
+    const departure = DEPARTURES[number % DEPARTURES.length]!;
+    const deadlineMs = random.below(2) === 0 && departure !== "never" ? timeoutMs : null;
     cancel = connection.unary(
       codecs[method].path,
       bytes,
-      { timeoutMs: deadlineMs, metadata },
+      { timeoutMs: deadlineMs, metadata, departure },
       {
         responded,
         failed,

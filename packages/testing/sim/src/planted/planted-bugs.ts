@@ -149,6 +149,16 @@ function respondBeforeSync(isSelected: (response: Message) => boolean): () => vo
 
 const stalls = shaped({ kinds: ["stall", "stall", "partition"], members: 3 });
 
+const lostLeaders = shaped(
+  { kinds: ["partition", "pause"], count: 8, profile: "plain" },
+  ({ settings }) => ({
+    releases: [NEW_RELEASE],
+    clientsCount: 8,
+    auth: null,
+    settings: { ...settings, heartbeatIntervalMs: 100, electionTimeoutMs: 500 },
+  }),
+);
+
 const withAuth = (): Partial<Plan> => ({
   auth: { hasSignedTokens: false, isOnFromStart: true },
 });
@@ -622,6 +632,33 @@ export const plantedBugs: readonly PlantedBug[] = [
       }),
     ),
     plant: () => patch(PendingRequests.prototype, "forbidResubmission", () => () => {}),
+  },
+  {
+    name: "old HTTP write submitted again because its connection is open",
+    shape: lostLeaders,
+    plant: () =>
+      patch(
+        PendingRequests.prototype,
+        "mayResubmit",
+        (original) =>
+          function mayResubmit(this: PendingRequests, idLow) {
+            return original.call(this, idLow, Number.NEGATIVE_INFINITY);
+          },
+      ),
+  },
+  {
+    name: "deposed leader submits its own writes again",
+    firstSeed: 20,
+    shape: lostLeaders,
+    plant: () =>
+      patch(
+        PendingRequests.prototype,
+        "submitted",
+        (original) =>
+          function submitted(this: PendingRequests, idLow, data, term) {
+            return original.call(this, idLow, data, term, false);
+          },
+      ),
   },
   {
     name: "membership change acknowledged before its commit index is durable",

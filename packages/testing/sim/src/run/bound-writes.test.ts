@@ -5,7 +5,7 @@ import { after, test } from "node:test";
 import { errorTable, etcdserverpb as pb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import { setWalDefaults } from "../environment/wal-settings.ts";
-import { start } from "../testing/scripted-cluster.ts";
+import { PUT, start } from "../testing/scripted-cluster.ts";
 
 after(setWalDefaults(65_536));
 
@@ -17,6 +17,7 @@ async function setUp(settings = {}) {
   return {
     ...fixture,
     follower: followers[0]!,
+    httpPut: (member: typeof leader) => fixture.call(member, "KV/Put", PUT, {}, "never"),
     revision: () => cluster.leader()!.member!.store.revision,
     /** Makes every member identify its peers as Go etcd. */
     addGo() {
@@ -54,17 +55,53 @@ for (const fault of ["exit", "power", "freeze"] as const) {
 }
 
 for (const hasGo of [false, true]) {
-  test(`a deposed leader's own write ${hasGo ? "fails alongside Go etcd" : "succeeds"}`, async () => {
-    const { network, leader, followers, addGo, cut, elect, put, run } = await setUp();
+  test(`a deposed leader's own write fails${hasGo ? " alongside Go etcd" : ""}`, async () => {
+    const { network, leader, followers, addGo, cut, elect, put, revision, run } = await setUp();
     if (hasGo) addGo();
     for (const follower of followers) cut(leader, follower);
     const write = put(leader);
     await elect();
     network.healAll();
     await run(1000);
-    assert.equal(outcomeOf(write), hasGo ? LOST : 2);
+    assert.deepEqual([outcomeOf(write), revision()], [LOST, 1]);
   });
 }
+
+for (const [fault, outcome, lastRevision] of [
+  ["exit", 2, 2],
+  ["power", LOST, 1],
+] as const) {
+  test(`a forwarded HTTP write after the leader's ${fault}`, async () => {
+    const { cluster, leader, follower, elect, httpPut, revision, run } = await setUp();
+    cluster.pause(leader);
+    const write = httpPut(follower);
+    await run(10);
+    cluster.crash(leader, fault);
+    await elect();
+    assert.deepEqual([outcomeOf(write), revision()], [outcome, lastRevision]);
+  });
+}
+
+test("a slow transfer fails no write on the leader, its successor or the third member", async () => {
+  const { cluster, network, leader, follower, call, elect, httpPut, put, revision, run } =
+    await setUp();
+  const writeAll = () => cluster.members.flatMap((member) => [put(member), httpPut(member)]);
+  network.cut(follower.name, leader.name);
+  const writes = writeAll();
+  await run(20);
+  call(leader, "Maintenance/MoveLeader", pb.encodeMoveLeaderRequest({ targetID: follower.id }));
+  await run(20);
+  writes.push(...writeAll());
+  await run(600);
+  assert.equal(cluster.leader(), leader);
+  network.healAll();
+  await elect();
+  assert.deepEqual(
+    writes.map(outcomeOf).filter((outcome) => typeof outcome === "string"),
+    [],
+  );
+  assert.equal(revision(), 1 + writes.length);
+});
 
 test("a bound write is not submitted again once a member may run Go etcd", async () => {
   const { cluster, leader, follower, addGo, elect, put, revision, run } = await setUp();

@@ -127,7 +127,10 @@ class Run {
     this.#network = new Network({ scheduler, trace, random: random() });
     this.#network.settings = plan.network;
     this.#network.snapshotCutPermille = plan.snapshotCutPermille;
-    this.#network.onSend = (message) => this.#invariants.sent(message);
+    this.#network.onSend = (message) => {
+      this.#invariants.sent(message);
+      this.#writes.sent(message);
+    };
     this.#applied = new AppliedLog((text) => this.#violations.push(text));
     const clock = random();
     const timers = random();

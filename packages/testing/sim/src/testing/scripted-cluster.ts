@@ -1,6 +1,7 @@
 /** A running cluster with production timeouts, and helpers for scripted faults and calls. */
 
 import { etcdserverpb } from "@kvorum/proto";
+import type { Departure } from "../cluster/calls.ts";
 import { makeCluster } from "./calm-cluster.ts";
 
 export const ELECTION_TIMEOUT_MS = 1000;
@@ -31,7 +32,13 @@ export async function start(membersCount = 3, changes = {}) {
     [...member.connections][0] ?? cluster.connect(member)!;
 
   /** Starts a call. The result is filled in when it completes. */
-  function call(member: typeof leader, method: string, request: Uint8Array, metadata = {}) {
+  function call(
+    member: typeof leader,
+    method: string,
+    request: Uint8Array,
+    metadata = {},
+    departure: Departure = "prompt",
+  ) {
     const startMs = scheduler.nowMs;
     const result = { elapsedMs: Infinity, error: "", response: new Uint8Array() as Uint8Array };
     const end = (fields: Partial<typeof result>) =>
@@ -39,7 +46,7 @@ export async function start(membersCount = 3, changes = {}) {
     connection(member).unary(
       method.startsWith("/") ? method : `/etcdserverpb.${method}`,
       request,
-      { timeoutMs: null, metadata },
+      { timeoutMs: null, metadata, departure },
       {
         responded: (response) => end({ response }),
         failed: ({ message }) => end({ error: message }),
