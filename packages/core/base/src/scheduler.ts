@@ -22,8 +22,8 @@ const MAX_SHARES = {
   /** Writing large responses. */
   transfer: 3 / 8,
   /**
-   * Compaction, v2 cleaning and watcher catch-up. They have to keep up with the writes, so they do
-   * not queue behind scans, of which clients can start any number.
+   * Compaction, v2 cleaning, and the catch-up of watchers and followers. They have to keep up with
+   * the writes, so they do not queue behind scans, of which clients can start any number.
    */
   history: 1 / 4,
   /** Scans, hashes and checkpoints. */

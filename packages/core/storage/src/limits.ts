@@ -160,3 +160,7 @@ export const FREED_ASIDE_MARGIN_BYTES = 4 * WAL_SEGMENT_BYTES;
  * member's writes until the next purge.
  */
 export const RETENTION_RESERVE_BYTES = 256 << 20;
+
+/** The minimum distance between the WAL's seek points, and their number. They cover a full segment. */
+export const WAL_SEEK_SPACING_BYTES = 64 << 10;
+export const WAL_SEEK_POINTS = 1024;

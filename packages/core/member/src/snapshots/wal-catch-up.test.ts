@@ -22,13 +22,13 @@ function entries(first: number, count: number, Term: number): raftpb.Entry[] {
 }
 
 /** A leader whose entries are only in its WAL: 500 of term 1, and then 500 of term 2. */
-function leader(catchUpLogBytes: number, sizeInUseBytes = 0) {
+function leader(catchUpLogBytes: number, sizeInUseBytes = 0, segmentBytes = 8192) {
   const fileSystem = new MemoryFileSystem();
   const wal = Wal.create({
     directory,
     fileSystem,
     metadata: Uint8Array.of(8, 1),
-    segmentBytes: 8192,
+    segmentBytes,
   });
   const log = new MemoryStorage();
   const write = (count: number, term: number): void => {
@@ -57,12 +57,13 @@ function leader(catchUpLogBytes: number, sizeInUseBytes = 0) {
     directory: { walDirectory: directory },
   };
   const recentLog = { start: { index: Number.POSITIVE_INFINITY, term: null as number | null } };
+  const scheduler = new Scheduler({ clock: time, timers: time });
   const catchUp = new WalCatchUp({
     recentLog,
     disk: disk as unknown as Disk,
     settings: { catchUpLogBytes },
     clock: time,
-    scheduler: new Scheduler({ clock: time, timers: time }),
+    scheduler,
     logger,
     progress: () => state.progress,
     arePeersActiveSince: () => state.arePeersActive,
@@ -80,7 +81,20 @@ function leader(catchUpLogBytes: number, sizeInUseBytes = 0) {
   };
   const purge = () =>
     purgeSegments({ fileSystem, directory, keep: 1, retentions: catchUp.retentions() });
-  return { catchUp, fileSystem, follower, lines, log, purge, recentLog, sent, state, time, write };
+  return {
+    catchUp,
+    fileSystem,
+    follower,
+    lines,
+    log,
+    purge,
+    recentLog,
+    scheduler,
+    sent,
+    state,
+    time,
+    write,
+  };
 }
 
 test("a follower is served from the WAL unless it is empty or a snapshot is cheaper", () => {
@@ -209,4 +223,21 @@ test("raft replaces a follower's long conflicting tail from the WAL after a few 
   );
   assert.ok(messages.every(({ type }) => type !== MessageType.MsgSnap));
   assert.ok(messages.filter(({ reject }) => reject).length < 20);
+});
+
+test("recent entries are read in one step from the end of a long segment, ahead of scans", (t) => {
+  const { catchUp, follower, log, recentLog, scheduler, write } = leader(0, 1e6, 64e6);
+  write(23_000, 2);
+  const next = log.lastIndex() - 100;
+  recentLog.start = { index: next - 1, term: null };
+  const post = t.mock.method(scheduler, "post", () => {});
+  assert.equal(catchUp.entriesFor({ ...follower, next }, 1), "pending");
+  const [priority, step] = post.mock.calls[0]!.arguments;
+  assert.deepEqual([priority, step!(0)], ["history", false]);
+  assert.equal(typeof catchUp.entriesFor({ ...follower, next }, 1), "object");
+});
+
+test("the part of a segment that a seek skips does not count as missing log", () => {
+  assert.equal(leader(20_000, 0, 64e6).sent(900), "900 after term 2");
+  assert.equal(leader(20_000, 0, 64e6).sent(700), "snapshot");
 });

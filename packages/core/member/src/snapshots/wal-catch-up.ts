@@ -83,7 +83,7 @@ export class WalCatchUp implements LogArchive {
     }
     catchUp.cursor.release(match);
     const entries = catchUp.cursor.entriesFrom(next, maxBytes);
-    if (entries === null) this.#scheduleRead(id, catchUp);
+    if (entries === null) this.#scheduleRead(id, catchUp, next);
     return entries ?? "pending";
   }
 
@@ -179,9 +179,9 @@ export class WalCatchUp implements LogArchive {
     this.#followers.delete(id);
   }
 
-  #scheduleRead(id: bigint, catchUp: CatchUp): void {
+  #scheduleRead(id: bigint, catchUp: CatchUp, next: number): void {
     if (catchUp.task !== null) return;
-    const { disk, resume, scheduler } = this.#options;
+    const { disk, recentLog, resume, scheduler } = this.#options;
     catchUp.task = () => {
       const index = disk.log.firstIndex() - 1;
       try {
@@ -195,7 +195,8 @@ export class WalCatchUp implements LogArchive {
       resume(id);
       return false;
     };
-    scheduler.post("background", catchUp.task);
+    // After a failover, commits may wait for a follower that lacks only recent entries.
+    scheduler.post(next > recentLog.start.index ? "history" : "background", catchUp.task);
   }
 
   /** The size of the missing log is known once the cursor has found its first entry. */

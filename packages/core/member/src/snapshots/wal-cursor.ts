@@ -19,22 +19,24 @@ export class WalCursor {
   #entries: Entry[] = [];
 
   constructor(
-    { fileSystem, directory }: Pick<Disk, "fileSystem" | "directory">,
+    { fileSystem, directory, wal }: Pick<Disk, "fileSystem" | "directory" | "wal">,
     firstIndex: number,
     previousTerm: number | null,
   ) {
     this.#firstIndex = firstIndex;
     this.#previousTerm = previousTerm;
+    const index = previousTerm === null ? firstIndex - 1 : firstIndex;
     this.#reader = new CommittedLogReader({
       fileSystem,
       directory: directory.walDirectory,
-      firstIndex: previousTerm === null ? firstIndex - 1 : firstIndex,
+      firstIndex: index,
+      seekPoint: wal.seekPoint(index),
     });
   }
 
   /** Estimates the distance from the start of the first segment read to the buffered entries. */
   get skippedBytes(): number {
-    return this.#reader.scannedBytes - payloadSizeBytes(this.#entries);
+    return this.#reader.startOffset + this.#reader.scannedBytes - payloadSizeBytes(this.#entries);
   }
 
   /** Whether the entry at `index` is buffered or is the next one to be read. */

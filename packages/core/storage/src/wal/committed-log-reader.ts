@@ -15,6 +15,7 @@ import type { FileSystem } from "../file-system.ts";
 import type { SnapshotMarker } from "./log-reader.ts";
 import { RecordType } from "./record.ts";
 import { parseEntry, parseHardState, parseSnapshotRecord } from "./record-data.ts";
+import type { SeekPoint } from "./seek-points.ts";
 import { listSegments, type SegmentName } from "./segment-name.ts";
 import { SegmentReader, TornRecordError } from "./segment-reader.ts";
 
@@ -42,6 +43,7 @@ export class MissingEntryError extends Error {
 export class CommittedLogReader {
   readonly #fileSystem: FileSystem;
   readonly #directory: string;
+  readonly #seekPoint: SeekPoint | null;
   #position: { segment: SegmentName; offset: number; crc: number } | null = null;
   /** Consecutive entries starting at `#nextIndex`. The first `#committedCount` are committed. */
   #pending: raftpb.Entry[] = [];
@@ -50,14 +52,27 @@ export class CommittedLogReader {
   #nextIndex: number;
   /** Whether the log has a gap after the committed entries. If so, no later entry can be read. */
   #hasGap = false;
+  #startOffset = 0;
   #scannedBytes = 0;
   /** The value of `#scannedBytes` at which the current `read` stops. */
   #scanLimit = 0;
 
-  constructor(options: { fileSystem: FileSystem; directory: string; firstIndex: number }) {
+  constructor(options: {
+    fileSystem: FileSystem;
+    directory: string;
+    firstIndex: number;
+    /** The result of `Wal.seekPoint(firstIndex)`. Without it, the segment is read from its start. */
+    seekPoint?: SeekPoint | null;
+  }) {
+    this.#seekPoint = options.seekPoint ?? null;
     this.#fileSystem = options.fileSystem;
     this.#directory = options.directory;
     this.#nextIndex = options.firstIndex;
+  }
+
+  /** The offset in the first segment at which reading started. */
+  get startOffset(): number {
+    return this.#startOffset;
   }
 
   /** The total size of the records that were read, including the skipped ones. */
@@ -116,7 +131,12 @@ export class CommittedLogReader {
       this.#hasGap = true;
       return false;
     }
-    this.#position ??= { segment, offset: 0, crc: 0 };
+    if (this.#position === null) {
+      const point = this.#seekPoint;
+      const { offset, crc } = point?.sequence === segment.sequence ? point : { offset: 0, crc: 0 };
+      this.#position = { segment, offset, crc };
+      this.#startOffset = offset;
+    }
     const position = this.#position;
     const successor = segments.find(({ sequence }) => sequence > segment.sequence);
     const file = this.#fileSystem.open(join(this.#directory, segment.name), "read");

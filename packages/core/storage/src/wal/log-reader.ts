@@ -14,6 +14,7 @@ import type { FileSystem } from "../file-system.ts";
 import { WAL_READ_WINDOW_BYTES } from "../limits.ts";
 import { RecordType } from "./record.ts";
 import { parseEntry, parseHardState, parseSnapshotRecord } from "./record-data.ts";
+import { SeekPoints } from "./seek-points.ts";
 import type { SegmentName } from "./segment-name.ts";
 import { SegmentReader } from "./segment-reader.ts";
 
@@ -37,6 +38,7 @@ export interface LogContents {
   readonly crc: number;
   /** End offset of the last record in the last segment. */
   readonly endOffset: number;
+  readonly seekPoints: SeekPoints;
 }
 
 /**
@@ -53,6 +55,7 @@ export function* readLog(options: {
   const { marker, omitDataUpTo = 0 } = options;
   const entries: raftpb.Entry[] = [];
   const checks = new LogChecks();
+  const seekPoints = new SeekPoints();
   let isFound = false;
   /** Term of the entry at the marker's index, if one has been read. */
   let termAtMarker: number | null = null;
@@ -60,6 +63,7 @@ export function* readLog(options: {
     switch (record.type) {
       case RecordType.entry: {
         const entry = checks.entry(record);
+        seekPoints.add(entry.Index, record.sequence, record.offset, record.previousCrc);
         if (entry.Index <= marker.index) {
           // This entry replaces all later entries, including those after the snapshot. etcd keeps
           // the entries after the snapshot. Keeping them here would make the member vote using the
@@ -108,6 +112,7 @@ export function* readLog(options: {
     lastIndex: checks.lastIndex,
     crc: end.crc,
     endOffset: end.offset,
+    seekPoints,
   };
 }
 
@@ -221,7 +226,10 @@ export class LogRecord {
   type = 0;
   data: Uint8Array = EMPTY_BYTES;
   crc = 0;
+  previousCrc = 0;
   file = "";
+  /** The sequence number of `file`. */
+  sequence = 0;
   offset = 0;
 
   damage(what: string): CorruptionError {
@@ -268,9 +276,11 @@ function* walkSegments(
     try {
       const reader = new SegmentReader(file, { ...options, crc, isLast: i === last });
       record.file = file.path;
+      record.sequence = options.segments[i]!.sequence;
       let count = 0;
       while (reader.next()) {
         record.type = reader.type;
+        record.previousCrc = record.crc;
         record.crc = reader.crc;
         record.offset = reader.recordOffset;
         const position = count++;

@@ -27,6 +27,7 @@ import { FIRST_SEGMENT_DRAFT, prepareLogDirectory } from "./log-directory.ts";
 import { readLog, type SnapshotMarker } from "./log-reader.ts";
 import { RecordWriter } from "./record.ts";
 import { type Repair, readWithRepair } from "./repair.ts";
+import { type SeekPoint, SeekPoints } from "./seek-points.ts";
 import { lockOrThrow } from "./segment-lock.ts";
 import { listSegments, type SegmentName, segmentName, segmentsFrom } from "./segment-name.ts";
 import { SegmentPreparer } from "./segment-preparer.ts";
@@ -86,6 +87,7 @@ export class Wal {
   readonly #metadata: Uint8Array;
   readonly #preparer: SegmentPreparer;
   readonly #writer: RecordWriter;
+  readonly #seekPoints: SeekPoints;
   /** Locked segments in ascending order. Appends go to the last one. */
   readonly #held: HeldSegment[];
   #offset: number;
@@ -124,6 +126,7 @@ export class Wal {
       crc: number;
       lastIndex: number;
       lastEntry: SnapshotMarker;
+      seekPoints: SeekPoints;
     },
   ) {
     this.#directory = options.directory;
@@ -137,6 +140,7 @@ export class Wal {
     this.#firstOffset = start.offset;
     this.#roomBytes = start.roomBytes;
     this.#lastIndex = start.lastIndex;
+    this.#seekPoints = start.seekPoints;
     this.synced = new SyncProgress(start.lastEntry);
     this.#writer = new RecordWriter({ crc: start.crc, capacityBytes: INITIAL_BUFFER_BYTES });
     this.#preparer = new SegmentPreparer({
@@ -194,6 +198,7 @@ export class Wal {
       crc: writer.crc,
       lastIndex: 0,
       lastEntry: { index: 0, term: 0 },
+      seekPoints: new SeekPoints(),
     });
   }
 
@@ -246,6 +251,7 @@ export class Wal {
         held,
         ...end,
         lastIndex: contents.lastIndex,
+        seekPoints: contents.seekPoints,
         lastEntry: {
           index: marker.index + contents.entries.length,
           term: contents.entries.at(-1)?.Term ?? marker.term,
@@ -313,6 +319,11 @@ export class Wal {
     return null;
   }
 
+  /** Returns a position from which to read the committed and synced entry `index`, if it is recent. */
+  seekPoint(index: number): SeekPoint | null {
+    return this.#seekPoints.find(index);
+  }
+
   /**
    * Encodes the entries and then the hard state into the write buffer. Copies the data and performs
    * no I/O.
@@ -322,6 +333,11 @@ export class Wal {
     const { entries, hardState } = batch;
     const writer = this.#writer;
     if (entries.length > 0) {
+      // During a cut, `#offset` still refers to the full segment.
+      if (this.#nextName === null) {
+        const offset = this.#offset + writer.length;
+        this.#seekPoints.add(entries[0]!.Index, this.#tail.sequence, offset, writer.crc);
+      }
       for (let i = 0; i < entries.length; i++) writer.entry(entries[i]!);
       const { Index: index, Term: term } = entries[entries.length - 1]!;
       this.#lastIndex = index;
