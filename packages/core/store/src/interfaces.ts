@@ -106,7 +106,7 @@ export interface MembershipCommands {
 /**
  * The changes of one applied revision, in sub revision order. The object is reused, so it is valid
  * only during `publish`. The byte arrays that it returns are immutable. They should be retained
- * only briefly, because a record may be a view into a 256 KiB slab. Everything is computed lazily,
+ * only briefly, because a record may be a view into a shared slab. Everything is computed lazily,
  * so a put has no extra cost if there are no watchers.
  */
 export interface RevisionEvents {

@@ -141,11 +141,11 @@ export class BackgroundTasks {
   }
 
   tick(): void {
-    const { clock, disk, recentLog } = this.#options;
+    const { disk, recentLog } = this.#options;
     disk.wal.tick();
     // A sync may have settled entries that were applied earlier.
     this.#trimLog();
-    recentLog.tick(clock.monotonicMs(), this.#confStateAt);
+    recentLog.tick(this.#confStateAt);
     this.#observeCommits();
   }
 

@@ -22,12 +22,15 @@ export interface TrafficRate {
 /** Messages in one direction. */
 export class AppendTraffic {
   count = 0;
-  readonly #recent: { readonly atMs: number; readonly bytes: number }[] = [];
+  /** The elements are reused, because they live long enough to need a full garbage collection. */
+  readonly #recent: { atMs: number; bytes: number }[] = [];
   #next = 0;
 
   add(bytes: number, atMs: number): void {
     this.count++;
-    this.#recent[this.#next] = { atMs, bytes };
+    const message = (this.#recent[this.#next] ??= { atMs, bytes });
+    message.atMs = atMs;
+    message.bytes = bytes;
     this.#next = (this.#next + 1) % RATE_MESSAGES;
   }
 

@@ -2,30 +2,27 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { raftpb } from "@kvorum/proto";
 import { MemoryStorage } from "@kvorum/raft";
-import { AGE_INTERVAL_BYTES, AGE_INTERVAL_MS, RecentLog } from "./recent-log.ts";
+import { RecentLog } from "./recent-log.ts";
 
 function setUp(retainedCount: number) {
   const log = new MemoryStorage();
   const state = {
     matches: [] as number[],
-    writtenBytes: 0,
     confState: raftpb.createConfState() as raftpb.ConfState | null,
   };
   const progress = () => state.matches.map((match) => ({ match }));
   const recent = new RecentLog({
     log,
     retainedCount: () => retainedCount,
-    writtenBytes: () => state.writtenBytes,
     progress,
   });
-  let nowMs = 0;
   const apply = (count: number): void => {
     for (let i = 0; i < count; i++) {
       log.append([{ Type: 0, Index: log.lastIndex() + 1, Term: 1, Data: null }]);
       recent.applied(log.lastIndex(), () => state.confState);
     }
   };
-  const age = (byMs = AGE_INTERVAL_MS): void => recent.tick((nowMs += byMs), () => state.confState);
+  const age = (): void => recent.tick(() => state.confState);
   /** The last entry that has left memory, and the last one that a follower must have. */
   const positions = () => [log.firstIndex() - 1, recent.start.index];
   return { age, apply, positions, state };
@@ -53,23 +50,6 @@ test("old entries leave memory, but a follower that lacks them still needs no sn
   age();
   apply(66);
   assert.deepEqual(positions(), [60, 26]);
-});
-
-test("large entries leave memory sooner, unless a follower lacks them", () => {
-  const { age, apply, positions, state } = setUp(100);
-  const write = (bytes: number) => {
-    apply(10);
-    state.writtenBytes += bytes;
-    age(1);
-    return positions();
-  };
-  assert.deepEqual(write(1000), [0, 0]);
-  assert.deepEqual(write(AGE_INTERVAL_BYTES - 1), [0, 0]);
-  assert.deepEqual(write(1), [10, 0]);
-  assert.deepEqual(write(1), [10, 0]);
-  assert.deepEqual(write(AGE_INTERVAL_BYTES), [30, 0]);
-  state.matches = [60, 35, 60];
-  assert.deepEqual(write(AGE_INTERVAL_BYTES), [35, 0]);
 });
 
 test("a leader keeps the old entries that a follower lacks", () => {

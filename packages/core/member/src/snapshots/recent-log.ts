@@ -1,8 +1,8 @@
 /**
  * Decides which applied entries stay in memory. A follower within `snapshotCatchUpEntries` entries
- * needs no snapshot. Those entries leave memory once they are a few seconds or megabytes old and no
- * follower is known to lack them. They are then read from the WAL (wal-catch-up.ts) unless it has
- * been purged.
+ * needs no snapshot. Those entries leave memory after a tick or two, before the garbage collector
+ * promotes them, unless a follower is known to lack them. They are then read from the WAL
+ * (wal-catch-up.ts) unless it has been purged.
  */
 
 import type { raftpb } from "@kvorum/proto";
@@ -10,10 +10,6 @@ import type { MemoryStorage, Progress } from "@kvorum/raft";
 
 /** The log is trimmed once it exceeds the number of entries to retain by this fraction. */
 const TRIM_SHARE = 0.25;
-/** Under a light load, an applied entry stays in memory for one to two of these intervals. */
-export const AGE_INTERVAL_MS = 3000;
-/** An interval also ends after this many bytes of WAL, because old buffers need a full garbage collection. */
-export const AGE_INTERVAL_BYTES = 2 << 20;
 
 /** A position in the log. Its term is null if the WAL has that entry. */
 export interface LogPosition {
@@ -28,8 +24,6 @@ export interface RecentLogOptions {
   readonly log: MemoryStorage;
   /** The number of applied entries to retain. It is 0 for the only member of a cluster. */
   readonly retainedCount: () => number;
-  /** The total number of bytes written to the WAL. */
-  readonly writtenBytes: () => number;
   /** Returns raft's progress for each member. The list is empty unless this member leads. */
   readonly progress: () => readonly Pick<Progress, "match">[];
 }
@@ -38,8 +32,8 @@ export class RecentLog {
   readonly #options: RecentLogOptions;
   #start: LogPosition;
   #appliedIndex: number;
-  /** The applied index at the start of the current interval. */
-  #aged = { index: 0, atMs: Number.NEGATIVE_INFINITY, atBytes: 0 };
+  /** The applied index at the previous tick. */
+  #agedIndex = 0;
 
   constructor(options: RecentLogOptions) {
     this.#options = options;
@@ -69,13 +63,12 @@ export class RecentLog {
     }
   }
 
-  tick(nowMs: number, confStateAt: ConfStateAt): void {
-    const { atMs, atBytes } = this.#aged;
-    const bytes = this.#options.writtenBytes();
-    if (nowMs - atMs < AGE_INTERVAL_MS && bytes - atBytes < AGE_INTERVAL_BYTES) return;
-    const matches = this.#options.progress().map(({ match }) => match);
-    this.#trim(Math.min(this.#aged.index, ...matches), confStateAt);
-    this.#aged = { index: this.#appliedIndex, atMs: nowMs, atBytes: bytes };
+  tick(confStateAt: ConfStateAt): void {
+    const { log, progress } = this.#options;
+    if (this.#agedIndex >= log.firstIndex()) {
+      this.#trim(Math.min(this.#agedIndex, ...progress().map(({ match }) => match)), confStateAt);
+    }
+    this.#agedIndex = this.#appliedIndex;
   }
 
   /** Drops the entries up to `index` from memory. Returns false if that is not possible yet. */

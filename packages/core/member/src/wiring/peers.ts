@@ -92,7 +92,6 @@ export function createPeers(context: MemberContext, log: LogParts) {
     log: disk.log,
     retainedCount: () =>
       store.members.list.length <= 1 ? 0 : context.settings.snapshotCatchUpEntries,
-    writtenBytes: () => disk.wal.writtenBytes,
     progress,
   });
   const walCatchUp = stops.tasks.use(

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { collectGarbage } from "@kvorum/base/testing";
 import { etcdserverpb } from "@kvorum/proto";
 import { ResponseHeaders } from "./response-header.ts";
 
@@ -24,4 +25,15 @@ test("ResponseHeaders.field() encodes the header field of a response", () => {
       raftTerm: term,
     });
   }
+});
+
+test("a header is retained only if it is the latest or its revision was revisited", async () => {
+  const headers = new ResponseHeaders({ clusterId: 1n, memberId: 2n });
+  const first = new WeakRef(headers.field(1, 1));
+  const second = headers.field(2, 1);
+  assert.equal(headers.field(3, 1), headers.field(3, 1));
+  assert.equal(headers.field(2, 1), headers.field(2, 1));
+  await collectGarbage();
+  assert.equal(first.deref(), undefined);
+  assert.equal(etcdserverpb.decodePutResponse(second).header?.revision, 2);
 });

@@ -12,16 +12,19 @@ const REVISION_TAG = 0x18;
 const TERM_TAG = 0x20;
 const CACHED_REVISIONS = 256;
 
+const emptySlot = () => ({ revision: -1, term: -1, bytes: EMPTY_BYTES });
+
 export class ResponseHeaders {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly #ids: Uint8Array;
+  /**
+   * The header of the highest revision. Most headers are never needed after the next one, and would
+   * stay in `#older` long enough for the garbage collector to promote them.
+   */
+  readonly #latest = emptySlot();
   /** Indexed by the revision modulo the length. */
-  readonly #cache = Array.from({ length: CACHED_REVISIONS }, () => ({
-    revision: -1,
-    term: -1,
-    bytes: EMPTY_BYTES,
-  }));
+  readonly #older = Array.from({ length: CACHED_REVISIONS }, emptySlot);
 
   constructor(ids: { clusterId: bigint; memberId: bigint }) {
     this.clusterId = ids.clusterId;
@@ -39,7 +42,10 @@ export class ResponseHeaders {
    * and must not be modified.
    */
   field(revision: number, term: number): Uint8Array {
-    const cached = this.#cache[revision & (CACHED_REVISIONS - 1)]!;
+    const cached =
+      revision >= this.#latest.revision
+        ? this.#latest
+        : this.#older[revision & (CACHED_REVISIONS - 1)]!;
     if (revision === cached.revision && term === cached.term) return cached.bytes;
     const revisionSize = revision === 0 ? 0 : 1 + int64Size(revision);
     const termSize = term === 0 ? 0 : 1 + int64Size(term);

@@ -24,6 +24,7 @@ import { type BucketName, bucketNames, putRevisionKey, TOMBSTONE_KEY_BYTES } fro
 import { BucketCursor, type ScannedPair } from "./lmdb-cursor.ts";
 import { REVISIONS_TREE_NAME, storeCorruption } from "./lmdb-format.ts";
 import { LmdbPages, PagesFile } from "./lmdb-pages.ts";
+import { unlinkFinishedWrites } from "./lmdb-write-list.ts";
 import { RevisionChecksums } from "./revision-checksums.ts";
 import type { RevisionRecords } from "./revision-records.ts";
 import { engineKey } from "./stored-value.ts";
@@ -117,6 +118,7 @@ export class LmdbEngine {
       // Batches are explicit; the package must not add other writes to them.
       eventTurnBatching: false,
     });
+    if (options.readOnly !== true) unlinkFinishedWrites(this.#root);
     const buckets = {} as { [bucket in BucketName]: Bytes };
     const openBuckets = (): void => {
       for (const bucket of bucketNames) {

@@ -2,7 +2,7 @@
  * A slab allocator for small, short-lived byte arrays, such as response bodies and records waiting
  * to be written to a batch. Allocating a separate typed array for each would be far more expensive.
  * A slab stays in memory as long as any array allocated from it is referenced. Sizes above a
- * sixteenth of a slab get a dedicated allocation, so that a small array cannot pin much memory.
+ * quarter of a slab get a dedicated allocation, so that a small array cannot pin much memory.
  */
 
 import { SLAB_BYTES } from "./limits.ts";
@@ -21,7 +21,7 @@ export class ByteSlab {
   /** Reserves `sizeBytes` bytes. The caller fills `bytes` starting at `offset`. */
   reserve(sizeBytes: number): void {
     if (this.#used + sizeBytes > this.#slab.length) {
-      if (sizeBytes > SLAB_BYTES >>> 4) {
+      if (sizeBytes > SLAB_BYTES >>> 2) {
         this.bytes = new Uint8Array(sizeBytes);
         this.offset = 0;
         return;

@@ -2,8 +2,11 @@
  * Sizes that bound memory and the length of one slice of work in `mvcc`.
  */
 
-/** Size of the slabs from which short-lived byte arrays are allocated. */
-export const SLAB_BYTES = 256 * 1024;
+/**
+ * Size of the slabs from which short-lived byte arrays are allocated. A slab must fill up before it
+ * survives two minor garbage collections, or only a full collection frees it.
+ */
+export const SLAB_BYTES = 64 * 1024;
 
 /**
  * Maximum keys per leaf of the ordered index. A full leaf splits. Larger leaves make inserts
