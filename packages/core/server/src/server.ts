@@ -445,7 +445,10 @@ async function serve(
     }
     routeClients(logger, listeners, http2, edges);
     extensions.setReady();
-    stops.components.defer(watchLoop(member.loopHolds, { ...ports, files: linuxFiles }));
+    const onFullCollection = (): void => metrics.fullCollections.increment();
+    stops.components.defer(
+      watchLoop(member.loopHolds, { ...ports, files: linuxFiles, onFullCollection }),
+    );
     const { timers } = ports;
     const parts = { config, logger, timers, listeners, http2, edges, member, extensions, stops };
     let stopped: Promise<void> | null = null;

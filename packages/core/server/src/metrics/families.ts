@@ -153,6 +153,7 @@ export const families = {
   lastTerm: gauge("kvorum_log_last_term", "Term of the last synced log entry."),
   setting: gauge("kvorum_setting", "The value of a flag that should be equal on all members.", "name"),
   heapLimit: gauge("kvorum_heap_limit_bytes", "Limit of the JavaScript heap's old generation."),
+  fullCollections: counter("kvorum_heap_full_collections_total", "Full garbage collections since the member started serving."),
   heapRejections: counter("kvorum_heap_rejections_total", "Requests rejected because the heap was near its limit.", "kind"),
   v2StoreSize: gauge("kvorum_v2_store_size_bytes", "Approximate memory used by v2 keys and accounts."),
 

@@ -4,7 +4,7 @@
  * collections are recorded when the runtime reports them.
  */
 
-import { PerformanceObserver } from "node:perf_hooks";
+import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { LoopHolds } from "@kvorum/telemetry";
 import type { ProcessFiles } from "./process-metrics.ts";
@@ -27,13 +27,18 @@ export interface LoopWatchPorts {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly files: ProcessFiles;
+  readonly onFullCollection?: () => void;
 }
 
 /** @returns a function that stops monitoring */
 export function watchLoop(holds: LoopHolds, ports: LoopWatchPorts): () => void {
   const { clock, timers, files } = ports;
   const collections = new PerformanceObserver((list) => {
-    for (const { duration } of list.getEntries()) holds.note("garbage_collection", duration);
+    for (const entry of list.getEntries()) {
+      holds.note("garbage_collection", entry.duration);
+      const { kind } = (entry as object as { detail: NodeGCPerformanceDetail }).detail;
+      if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) ports.onFullCollection?.();
+    }
   });
   collections.observe({ entryTypes: ["gc"] });
 

@@ -3,7 +3,9 @@
  * each, at a fixed rate to three members with mutual TLS.
  */
 
+import type { Cluster } from "@kvorum/testkit";
 import { deviceCounters } from "../device-writes.ts";
+import { LoadError } from "../load-run.ts";
 import { processUsage, startPreciseCpuMeter } from "../process-usage.ts";
 import { startLineClient } from "./line-client.ts";
 import {
@@ -29,9 +31,19 @@ async function startLoad(site: ScenarioSite) {
   await nextLine();
   const send = async (perSecond: number, count: number) => {
     const line = await nextLine(`${perSecond} ${isQuick ? 10 : count}`);
-    return JSON.parse(line) as { p50Us: number; p99Us: number };
+    return JSON.parse(line) as { p50Us: number; p99Us: number; p999Us?: number };
   };
   return { cluster, send };
+}
+
+/** Returns each member's number of full garbage collections, or NaN if it does not report them. */
+function fullCollections({ members }: Cluster): Promise<number[]> {
+  return Promise.all(
+    members.map(async ({ clientUrl }) => {
+      const metrics = await (await fetch(`${clientUrl}/metrics`)).text();
+      return Number(/^kvorum_heap_full_collections_total (\d+)$/m.exec(metrics)?.[1]);
+    }),
+  );
 }
 
 const load: Scenario = {
@@ -41,18 +53,29 @@ const load: Scenario = {
     const { cluster, send } = await startLoad(site);
     const pids = pidsOf(cluster);
     const figures: Figure[] = [];
-    const measure = async (name: string, perSecond: number, seconds: number): Promise<void> => {
+    const measure = async (name: string, perSecond: number, seconds: number) => {
       const cpuMs = startPreciseCpuMeter(pids);
       const startMs = performance.now();
       const latency = await send(perSecond, perSecond * seconds);
       const value = (1000 * cpuMs()) / (performance.now() - startMs);
       figures.push({ name: `${name}, CPU`, value, unit: "ms/s", better: "less" });
       figures.push(...latencyFigures(name, latency));
+      return latency;
     };
     await measure("50/s, first 20 s", 50, 20);
     // V8 optimizes a function by its number of calls. This is five minutes' worth at the lower rate.
     await send(1000, 15_000);
-    await measure("300/s", 300, 12);
+    // Kvorum shrinks its heap once after a heavy load, which is not an everyday cost.
+    await send(300, 3000);
+    const before = site.options.command.isKvorum ? await fullCollections(cluster) : null;
+    const { p999Us } = await measure("300/s", 300, 60);
+    if (p999Us === undefined) throw new LoadError(`${CLIENT} reports no p99.9; rebuild it`);
+    figures.push({ name: "300/s, p99.9", value: p999Us / 1000, unit: "ms", better: "less" });
+    if (before?.every(Number.isFinite)) {
+      const after = await fullCollections(cluster);
+      const value = Math.max(...after.map((count, i) => count - before[i]!));
+      figures.push({ name: "300/s, full collections", value, unit: "count", better: "less" });
+    }
     await measure("50/s", 50, 12);
     const bytes = pids.reduce((sum, pid) => sum + processUsage(pid)!.anonymousBytes, 0);
     const value = bytes / pids.length / 1e6;

@@ -71,7 +71,7 @@ func main() {
 			log.Fatal(err)
 		}
 		sorted := l.run(rate, count)
-		fmt.Printf("{\"p50Us\":%d,\"p99Us\":%d}\n", sorted[count/2], sorted[count*99/100])
+		fmt.Printf("{\"p50Us\":%d,\"p99Us\":%d,\"p999Us\":%d}\n", sorted[count/2], sorted[count*99/100], sorted[count*999/1000])
 	}
 }
 
