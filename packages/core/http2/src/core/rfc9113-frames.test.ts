@@ -369,7 +369,7 @@ test("6.5.3: values are applied in order, before the acknowledgement", () => {
 test("6.5.3: data unblocked by a larger window or frame size is sent after the acknowledgement", () => {
   const harness = peer();
   harness.send(settings([4, 6]));
-  harness.request(1, "/test.Echo/Repeat", new Uint8Array(9_995));
+  harness.request(1, UNARY, new Uint8Array(29_995));
   harness.take();
   harness.send(settings([4, 30_000], [5, 30_000]));
   assert.deepEqual(harness.lines(), [
