@@ -46,8 +46,3 @@ export function assert(condition: boolean, message: string): asserts condition {
 export function assertFeature(condition: boolean, message: string): asserts condition {
   if (!condition) throw new FeatureAssertionError(message);
 }
-
-/** Exhaustiveness check for a switch. Fails to compile if a case is missing. */
-export function unreachable(value: never): never {
-  throw new AssertionError(`unreachable case ${String(value)}`);
-}

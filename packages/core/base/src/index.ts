@@ -5,7 +5,6 @@ export {
   assertFeature,
   CorruptionError,
   FeatureAssertionError,
-  unreachable,
 } from "./assert.ts";
 export { backoff } from "./backoff.ts";
 export { bytesToText, byteToText, sequenceLength, textToBytes } from "./byte-text.ts";
@@ -41,6 +40,7 @@ export {
 } from "./go-values.ts";
 export { GrpcStatus } from "./grpc-status.ts";
 export { importFitsQuota, neededQuotaBytes } from "./import-quota.ts";
+export { IndexedHeap } from "./indexed-heap.ts";
 export type { Clock, Random, TimerHandle, Timers } from "./ports.ts";
 export { keyAfterPrefix, prefixEnd } from "./prefix-end.ts";
 export { KVORUM_COMMIT, KVORUM_VERSION } from "./release.ts";

@@ -238,9 +238,6 @@ export class GrpcMember implements ServedMember {
   nextLeaseId(): bigint {
     return this.replica.nextLeaseId();
   }
-  forgetCheckpoint(leaseId: bigint): Promise<void> {
-    return this.replica.leaseCheckpoints.clear([leaseId]);
-  }
 
   // Maintenance ------------------------------------------------------------------------------
 

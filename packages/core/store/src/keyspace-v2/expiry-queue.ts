@@ -3,22 +3,17 @@
  * so that every replica expires nodes in the same order.
  */
 
+import { IndexedHeap } from "@kvorum/base";
 import type { TreeNode } from "./tree-node.ts";
 
-export class ExpiryQueue {
-  readonly #nodes: TreeNode[] = [];
-
-  get size(): number {
-    return this.#nodes.length;
-  }
-
-  get first(): TreeNode | null {
-    return this.#nodes[0] ?? null;
+export class ExpiryQueue extends IndexedHeap<TreeNode> {
+  constructor() {
+    super(endsBefore);
   }
 
   /** Yields expiration times in ascending order. The queue must not change during iteration. */
   *ends(): Generator<bigint, void> {
-    const nodes = this.#nodes;
+    const nodes = this.items;
     // The heap positions that have not been yielded but whose parents have. They are sorted so that
     // the earliest expiration is last.
     const open = nodes.length === 0 ? [] : [0];
@@ -35,12 +30,12 @@ export class ExpiryQueue {
    * expiration.
    */
   #turnOf(position: number, open: readonly number[]): number {
-    const node = this.#nodes[position]!;
+    const node = this.items[position]!;
     let from = 0;
     let to = open.length;
     while (from < to) {
       const middle = (from + to) >> 1;
-      if (endsBefore(node, this.#nodes[open[middle]!]!)) from = middle + 1;
+      if (endsBefore(node, this.items[open[middle]!]!)) from = middle + 1;
       else to = middle;
     }
     return from;
@@ -50,56 +45,19 @@ export class ExpiryQueue {
   setExpiration(node: TreeNode, expiration: bigint | null): void {
     this.remove(node);
     node.expiration = expiration;
-    if (expiration === null) return;
-    this.#nodes.push(node);
-    this.#rise(node, this.#nodes.length - 1);
+    if (expiration !== null) this.push(node);
   }
 
   /** Removes the node if it is queued. Leaves its `expiration` unchanged. */
-  remove(node: TreeNode): void {
-    const position = node.queuePosition;
-    if (position === -1) return;
-    node.queuePosition = -1;
-    const last = this.#nodes.pop()!;
-    if (last === node) return;
-    this.#rise(last, position);
-    this.#sink(last, last.queuePosition);
+  override remove(node: TreeNode): void {
+    if (node.position === -1) return;
+    super.remove(node);
+    node.position = -1;
   }
 
   clear(): void {
-    for (const node of this.#nodes) node.queuePosition = -1;
-    this.#nodes.length = 0;
-  }
-
-  #rise(node: TreeNode, from: number): void {
-    let position = from;
-    while (position > 0) {
-      const above = this.#nodes[(position - 1) >> 1]!;
-      if (!endsBefore(node, above)) break;
-      this.#place(above, position);
-      position = (position - 1) >> 1;
-    }
-    this.#place(node, position);
-  }
-
-  #sink(node: TreeNode, from: number): void {
-    let position = from;
-    for (;;) {
-      let child = position * 2 + 1;
-      if (child >= this.#nodes.length) break;
-      const other = this.#nodes[child + 1];
-      if (other !== undefined && endsBefore(other, this.#nodes[child]!)) child++;
-      const below = this.#nodes[child]!;
-      if (!endsBefore(below, node)) break;
-      this.#place(below, position);
-      position = child;
-    }
-    this.#place(node, position);
-  }
-
-  #place(node: TreeNode, position: number): void {
-    this.#nodes[position] = node;
-    node.queuePosition = position;
+    for (const node of this.items) node.position = -1;
+    this.items.length = 0;
   }
 }
 

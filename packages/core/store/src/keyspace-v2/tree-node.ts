@@ -26,7 +26,7 @@ export class TreeNode {
    */
   expiration: bigint | null = null;
   /** Position in the expiry queue, or -1 if not queued. */
-  queuePosition = -1;
+  position = -1;
   /** Whether this is the root of a large removed tree (removed-trees.ts). */
   isRemoved = false;
 

@@ -4,6 +4,7 @@
  * the active watchers.
  */
 
+import { IndexedHeap } from "@kvorum/base";
 import { type Watcher, WatcherState } from "./watcher.ts";
 
 const MIN_DEAD_TO_SWEEP = 64;
@@ -106,69 +107,13 @@ export class WatcherQueue {
 }
 
 /** A min-heap of watchers ordered by next revision. */
-export class WatcherHeap {
-  readonly #items: Watcher[] = [];
-
-  get size(): number {
-    return this.#items.length;
+export class WatcherHeap extends IndexedHeap<Watcher> {
+  constructor() {
+    super((a, b) => a.nextRevision < b.nextRevision);
   }
 
   /** The lowest next revision, or Infinity if the heap is empty. */
   get firstRevision(): number {
-    return this.#items.length === 0 ? Number.POSITIVE_INFINITY : this.#items[0]!.nextRevision;
-  }
-
-  push(watcher: Watcher): void {
-    this.#items.push(watcher);
-    this.#rise(watcher, this.#items.length - 1);
-  }
-
-  /** Removes and returns the watcher with the lowest next revision. The heap must not be empty. */
-  pop(): Watcher {
-    const first = this.#items[0]!;
-    this.remove(first);
-    return first;
-  }
-
-  /** Removes a watcher, which must be in the heap. */
-  remove(watcher: Watcher): void {
-    const last = this.#items.pop()!;
-    if (last === watcher) return;
-    const position = watcher.position;
-    this.#items[position] = last;
-    this.#rise(last, position);
-    this.#sink(last, last.position);
-  }
-
-  #rise(watcher: Watcher, position: number): void {
-    const items = this.#items;
-    while (position > 0) {
-      const parent = (position - 1) >> 1;
-      const above = items[parent]!;
-      if (above.nextRevision <= watcher.nextRevision) break;
-      items[position] = above;
-      above.position = position;
-      position = parent;
-    }
-    items[position] = watcher;
-    watcher.position = position;
-  }
-
-  #sink(watcher: Watcher, position: number): void {
-    const items = this.#items;
-    for (;;) {
-      let child = position * 2 + 1;
-      if (child >= items.length) break;
-      if (child + 1 < items.length && items[child + 1]!.nextRevision < items[child]!.nextRevision) {
-        child++;
-      }
-      const below = items[child]!;
-      if (below.nextRevision >= watcher.nextRevision) break;
-      items[position] = below;
-      below.position = position;
-      position = child;
-    }
-    items[position] = watcher;
-    watcher.position = position;
+    return this.first?.nextRevision ?? Number.POSITIVE_INFINITY;
   }
 }
