@@ -67,7 +67,7 @@ import { openMember } from "./open-member.ts";
 import { lockMappedFile, SystemCallError } from "./process/c-library.ts";
 import { PANIC_EXIT_CODE, StartRefused } from "./process/startup-error.ts";
 import type { ServerDependencies } from "./server-dependencies.ts";
-import { createServices } from "./services/index.ts";
+import { createServices, type Services } from "./services/index.ts";
 import { CallLog } from "./services/slow-calls.ts";
 import { shutDown } from "./shutdown.ts";
 import { createTls, type MemberTls, type TlsPorts, TlsRejected } from "./tls/create-tls.ts";
@@ -262,183 +262,50 @@ interface Foundation {
   readonly isRestart: boolean;
 }
 
+/** What the steps of `serve` share. */
+interface Startup extends Foundation {
+  readonly config: ServerConfig;
+  readonly logger: Logger;
+  readonly ports: ServerDependencies;
+  readonly registry: MetricsRegistry;
+  readonly metrics: ReturnType<typeof createServerMetrics>;
+  readonly grpc: GrpcMetrics;
+  readonly httpRoutes: RouteTable;
+  readonly httpListeners: readonly ClientListener[];
+  readonly extensions: ExtensionRuntime;
+  readonly stops: { readonly streams: StopStack; readonly components: StopStack };
+}
+
+type OpenedMember = Awaited<ReturnType<typeof openMember>>;
+
+interface Api {
+  readonly routes: GrpcRoutes;
+  readonly services: Services;
+  readonly passwords: Passwords;
+  readonly sharing: TokenSharing | null;
+}
+
 async function serve(
   config: ServerConfig,
   logger: Logger,
   ports: ServerDependencies,
-  { listeners, tls, tokens, rootPassword, names, bootstrap, isRestart }: Foundation,
+  foundation: Foundation,
 ): Promise<RunningServer> {
-  const registry = new MetricsRegistry();
-  const metrics = createServerMetrics(registry);
-  const grpc = new GrpcMetrics(registry, { extensive: config.extensiveMetrics });
-  registerProcessMetrics(registry);
+  const startup = prepareStartup(config, logger, ports, foundation);
+  const { listeners, rootPassword, extensions, httpRoutes, stops } = startup;
   const ended = failureReport();
-  const httpRoutes = new RouteTable();
-  const extensions = new ExtensionRuntime({
-    config,
-    logger,
-    clock: ports.clock,
-    timers: ports.timers,
-    lookup: names.lookup,
-    registry,
-    failures: metrics.extensionFailures,
-    stopped: metrics.extensionStopped,
-    tls,
-    maxConnections: maxClientConnections(),
-    httpRoutes,
-  });
-  const httpListeners = listeners.clientHttp.length > 0 ? listeners.clientHttp : listeners.client;
-  const longStartup = ports.timers.after(LONG_STARTUP_MS, () => {
-    for (const listener of [...httpListeners, ...listeners.metrics]) listener.serveProbes();
-  });
-  const stops = { streams: new StopStack(), components: new StopStack() };
-  stops.components.defer(() => longStartup.cancel());
   try {
-    await startExtensions(extensions, logger, ports);
-    const { member, transport, peerRequests } = await openMember(config, logger, ports, {
-      metrics,
-      bootstrap,
-      tls,
-      tokens,
-      names,
-      proposalHooks: extensions.proposalHooks(),
-      stops: stops.components,
-      report: ended.report,
-    });
-    longStartup.cancel();
-    const sharing = TokenSharing.open(config.authTokenSharing && tokens === null, {
-      ...ports,
-      config,
-      logger,
-      member: member.replica,
-      requests: peerRequests,
-    });
-    if (sharing !== null) member.callers.sharing = stops.components.use(sharing);
-    const passwords = new Passwords(bcryptAlgorithm({ cost: config.bcryptCost }), ports);
-    monitorQueues(
-      {
-        client_handshakes: tls.client?.starts.queue,
-        peer_handshakes: tls.peer?.starts.queue,
-        passwords: passwords.queue,
-        large_reads: member.reads.queue,
-      },
-      { registry, metrics, logger, clock: ports.clock },
-    );
-    const services = createServices(member, {
-      timers: ports.timers,
-      electionTimeoutMs: config.electionTimeoutMs,
-      stopsOnDefrag: config.featureGates.StopGRPCServiceOnDefrag,
-      progressNotifyIntervalMs: config.watchProgressNotifyIntervalMs,
-      jitter: Math.random,
-      passwords,
-      tokenPrefix: randomTokenPrefix,
-      tokens,
-      runSliced: (job, done, failed) => member.jobs.run(job, done, failed),
-    });
-    stops.components.use(services);
-    stops.streams.defer(() => services.endStreams());
-    const routes = extensions.attach(member, services.routes, passwords, peerRequests);
-    const http2 = createHttp2(config, logger, ports, routes, member, {
-      grpc,
-      // Plain HTTP requests over HTTP/2, negotiated by ALPN. A gRPC-only port does not serve them.
-      onHttpRequest:
-        config.listenClientHttpUrls.length > 0
-          ? null
-          : (call) => edges.clientHandler(new Http2Exchange(call)),
-    });
-    const requests = new PeerRequestHandler({
-      services: peerServices(member.replica, (token) => checkPromotion(member, token)),
-      clusterId: member.clusterId,
-      status: () => extensions.status.local(member),
-      tokens: sharing?.table.bind(sharing),
-      maintenance: {
-        memberId: member.id,
-        run: (method, address) => extensions.maintainForPeer(method, address),
-      },
-      onFailure: (path, error) => member.fail(new HandlerError(path, error)),
-    });
-    const v2 = config.enableV2
-      ? new V2Api({
-          member,
-          name: config.name,
-          appends: member.appends,
-          leaderSinceMs: () => member.replica.leaderSinceMs,
-          admit: admitKeyOperation,
-          passwords,
-          logger,
-          timers: ports.timers,
-          scheduler: Scheduler.of(ports),
-          trustsCertificates: config.clientTls.clientCertAuth,
-          isV2Explicit: config.isV2Explicit,
-          isProbeOnly: probeOnlyTest(config),
-        })
-      : null;
-    if (v2 !== null) {
-      stops.streams.defer(() => v2.close());
-      const handler = extensions.intercepted(
-        "v2",
-        (...request) => v2.handle(...request),
-        (exchange) => v2.principalOf(exchange),
-      );
-      for (const pattern of V2_ROUTES) httpRoutes.add(pattern, handler);
-      // etcd redirects other prefixes to add the trailing slash, but does not redirect `/v2` to
-      // `/v2/`.
-      httpRoutes.add("/v2", notFound);
-    }
-    const edges = createEdges(config, logger, ports, routes, member, {
-      registry,
-      metrics,
-      grpc,
-      httpRoutes,
-      readinessChecks: extensions.readinessChecks,
-      peer: (request, response) =>
-        transport.handle(request, response) || requests.handle(request, response),
-    });
-    wireMetrics({
-      expiries: tls.expiries,
-      config,
-      registry,
-      metrics,
-      grpc,
-      member,
-      routes,
-      http2,
-      gateway: edges.gateway,
-      watchStreams: services.watchStreams,
-      featureGates: Object.entries(featureGates).map(([name, { stage }]) => ({
-        name,
-        stage,
-        isEnabled: config.featureGates[name as FeatureGate],
-      })),
-    });
+    const opened = await openWithExtensions(startup, ended.report);
+    const { member } = opened;
+    const api = createApi(startup, opened);
+    const { routes, sharing } = api;
+    if (config.enableV2) addV2Api(startup, member, api.passwords);
+    const { http2, edges } = createServers(startup, opened, api);
     // Serve peers first, because the cluster may need this member to form a quorum before clients
     // can be served.
     routePeers(logger, listeners, edges);
-    if (config.featureGates.InitialCorruptCheck && isRestart) {
-      const difference = await member.checkBeforeServing();
-      if (difference !== null) {
-        logger.fatal("checkInitialHashKV failed", { error: difference });
-        throw new StartRefused(difference);
-      }
-    }
-    const thresholdMegabytes = config.bootstrapDefragThresholdMegabytes;
-    await defragmentAtBootstrap(member, { thresholdMegabytes, logger });
-    if (config.memoryMlock) lockStore(member, logger);
-    const started = member.start();
-    if (!member.hasLeader) ports.awaitingLeader?.();
-    // After a crash, a `member update` may be only in the log.
-    await logReplayed(member, started, ports);
-    const mismatch = checkPeerAddresses(
-      config,
-      member.disk.memberId,
-      member.store.members.list,
-      logger,
-    );
-    // Without a quorum, nothing else is served on these ports, so the doctor could not find the cause.
-    if (mismatch !== null)
-      for (const listener of httpListeners)
-        listener.serveProbes(`[-]peer_urls failed: ${mismatch}\n`);
-    await started;
+    await prepareStore(startup, member);
+    await joinCluster(startup, member);
     await sharing?.start();
     if (rootPassword !== null) {
       await enableAuthAtBootstrap(member, rootPassword, { routes, logger, timers: ports.timers });
@@ -468,6 +335,230 @@ async function serve(
     if (error instanceof OutdatedRelease) throw new StartRefused(error.message, PANIC_EXIT_CODE);
     throw error;
   }
+}
+
+function prepareStartup(
+  config: ServerConfig,
+  logger: Logger,
+  ports: ServerDependencies,
+  foundation: Foundation,
+): Startup {
+  const { listeners, names, tls } = foundation;
+  const registry = new MetricsRegistry();
+  const metrics = createServerMetrics(registry);
+  const grpc = new GrpcMetrics(registry, { extensive: config.extensiveMetrics });
+  registerProcessMetrics(registry);
+  const httpRoutes = new RouteTable();
+  const extensions = new ExtensionRuntime({
+    config,
+    logger,
+    clock: ports.clock,
+    timers: ports.timers,
+    lookup: names.lookup,
+    registry,
+    failures: metrics.extensionFailures,
+    stopped: metrics.extensionStopped,
+    tls,
+    maxConnections: maxClientConnections(),
+    httpRoutes,
+  });
+  return {
+    ...foundation,
+    config,
+    logger,
+    ports,
+    registry,
+    metrics,
+    grpc,
+    httpRoutes,
+    extensions,
+    httpListeners: listeners.clientHttp.length > 0 ? listeners.clientHttp : listeners.client,
+    stops: { streams: new StopStack(), components: new StopStack() },
+  };
+}
+
+async function openWithExtensions(
+  startup: Startup,
+  report: (error: unknown) => void,
+): Promise<OpenedMember> {
+  const { config, logger, ports, listeners, httpListeners, extensions, stops } = startup;
+  const { metrics, bootstrap, tls, tokens, names } = startup;
+  const longStartup = ports.timers.after(LONG_STARTUP_MS, () => {
+    for (const listener of [...httpListeners, ...listeners.metrics]) listener.serveProbes();
+  });
+  try {
+    await startExtensions(extensions, logger, ports);
+    return await openMember(config, logger, ports, {
+      metrics,
+      bootstrap,
+      tls,
+      tokens,
+      names,
+      proposalHooks: extensions.proposalHooks(),
+      stops: stops.components,
+      report,
+    });
+  } finally {
+    longStartup.cancel();
+  }
+}
+
+/** Creates the gRPC services, and attaches the extensions to them. */
+function createApi(startup: Startup, { member, peerRequests }: OpenedMember): Api {
+  const { config, logger, ports, tls, tokens, registry, metrics, extensions, stops } = startup;
+  const sharing = TokenSharing.open(config.authTokenSharing && tokens === null, {
+    ...ports,
+    config,
+    logger,
+    member: member.replica,
+    requests: peerRequests,
+  });
+  if (sharing !== null) member.callers.sharing = stops.components.use(sharing);
+  const passwords = new Passwords(bcryptAlgorithm({ cost: config.bcryptCost }), ports);
+  monitorQueues(
+    {
+      client_handshakes: tls.client?.starts.queue,
+      peer_handshakes: tls.peer?.starts.queue,
+      passwords: passwords.queue,
+      large_reads: member.reads.queue,
+    },
+    { registry, metrics, logger, clock: ports.clock },
+  );
+  const services = createServices(member, {
+    timers: ports.timers,
+    electionTimeoutMs: config.electionTimeoutMs,
+    stopsOnDefrag: config.featureGates.StopGRPCServiceOnDefrag,
+    progressNotifyIntervalMs: config.watchProgressNotifyIntervalMs,
+    jitter: Math.random,
+    passwords,
+    tokenPrefix: randomTokenPrefix,
+    tokens,
+    runSliced: (job, done, failed) => member.jobs.run(job, done, failed),
+  });
+  stops.components.use(services);
+  stops.streams.defer(() => services.endStreams());
+  const routes = extensions.attach(member, services.routes, passwords, peerRequests);
+  return { routes, services, passwords, sharing };
+}
+
+function addV2Api(startup: Startup, member: GrpcMember, passwords: Passwords): void {
+  const { config, logger, ports, extensions, httpRoutes, stops } = startup;
+  const v2 = new V2Api({
+    member,
+    name: config.name,
+    appends: member.appends,
+    leaderSinceMs: () => member.replica.leaderSinceMs,
+    admit: admitKeyOperation,
+    passwords,
+    logger,
+    timers: ports.timers,
+    scheduler: Scheduler.of(ports),
+    trustsCertificates: config.clientTls.clientCertAuth,
+    isV2Explicit: config.isV2Explicit,
+    isProbeOnly: probeOnlyTest(config),
+  });
+  stops.streams.defer(() => v2.close());
+  const handler = extensions.intercepted(
+    "v2",
+    (...request) => v2.handle(...request),
+    (exchange) => v2.principalOf(exchange),
+  );
+  for (const pattern of V2_ROUTES) httpRoutes.add(pattern, handler);
+  // etcd redirects other prefixes to add the trailing slash, but does not redirect `/v2` to
+  // `/v2/`.
+  httpRoutes.add("/v2", notFound);
+}
+
+/** Creates the HTTP/2 and HTTP/1.1 servers for clients, peers and metrics. */
+function createServers(
+  startup: Startup,
+  { member, transport }: OpenedMember,
+  { routes, services, sharing }: Api,
+): { http2: Http2Server; edges: HttpServers } {
+  const { config, logger, ports, tls, registry, metrics, grpc, extensions, httpRoutes } = startup;
+  const http2 = createHttp2(config, logger, ports, routes, member, {
+    grpc,
+    // Plain HTTP requests over HTTP/2, negotiated by ALPN. A gRPC-only port does not serve them.
+    onHttpRequest:
+      config.listenClientHttpUrls.length > 0
+        ? null
+        : (call) => edges.clientHandler(new Http2Exchange(call)),
+  });
+  const requests = new PeerRequestHandler({
+    services: peerServices(member.replica, (token) => checkPromotion(member, token)),
+    clusterId: member.clusterId,
+    status: () => extensions.status.local(member),
+    tokens: sharing?.table.bind(sharing),
+    maintenance: {
+      memberId: member.id,
+      run: (method, address) => extensions.maintainForPeer(method, address),
+    },
+    onFailure: (path, error) => member.fail(new HandlerError(path, error)),
+  });
+  const edges = createEdges(config, logger, ports, routes, member, {
+    registry,
+    metrics,
+    grpc,
+    httpRoutes,
+    readinessChecks: extensions.readinessChecks,
+    peer: (request, response) =>
+      transport.handle(request, response) || requests.handle(request, response),
+  });
+  wireMetrics({
+    expiries: tls.expiries,
+    config,
+    registry,
+    metrics,
+    grpc,
+    member,
+    routes,
+    http2,
+    gateway: edges.gateway,
+    watchStreams: services.watchStreams,
+    featureGates: Object.entries(featureGates).map(([name, { stage }]) => ({
+      name,
+      stage,
+      isEnabled: config.featureGates[name as FeatureGate],
+    })),
+  });
+  return { http2, edges };
+}
+
+/** Verifies, defragments and locks the store, if the flags say so. @throws StartRefused, logged */
+async function prepareStore(
+  { config, logger, isRestart }: Startup,
+  member: GrpcMember,
+): Promise<void> {
+  if (config.featureGates.InitialCorruptCheck && isRestart) {
+    const difference = await member.checkBeforeServing();
+    if (difference !== null) {
+      logger.fatal("checkInitialHashKV failed", { error: difference });
+      throw new StartRefused(difference);
+    }
+  }
+  const thresholdMegabytes = config.bootstrapDefragThresholdMegabytes;
+  await defragmentAtBootstrap(member, { thresholdMegabytes, logger });
+  if (config.memoryMlock) lockStore(member, logger);
+}
+
+/** Starts the member, and resolves once it has published itself through a quorum. */
+async function joinCluster(startup: Startup, member: GrpcMember): Promise<void> {
+  const { config, logger, ports, httpListeners } = startup;
+  const started = member.start();
+  if (!member.hasLeader) ports.awaitingLeader?.();
+  // After a crash, a `member update` may be only in the log.
+  await logReplayed(member, started, ports);
+  const mismatch = checkPeerAddresses(
+    config,
+    member.disk.memberId,
+    member.store.members.list,
+    logger,
+  );
+  // Without a quorum, nothing else is served on these ports, so the doctor could not find the cause.
+  if (mismatch !== null)
+    for (const listener of httpListeners)
+      listener.serveProbes(`[-]peer_urls failed: ${mismatch}\n`);
+  await started;
 }
 
 /** @throws StartRefused, logged */

@@ -37,7 +37,7 @@ import {
   readOutputFormat,
   returnToGo,
 } from "./output-format.ts";
-import { choosePlan, needsSources } from "./plan.ts";
+import { choosePlan, type Evidence, needsSources, type Plan } from "./plan.ts";
 import {
   describeDamage,
   describeLosses,
@@ -103,6 +103,25 @@ function requireSupportedVersion({ membership }: StoreFacts): void {
   if (objection !== null) throw new CommandError(ExitCode.Error, objection);
 }
 
+/** The examined member and the requested output, which the steps of a repair share. */
+interface Repair {
+  readonly session: Session;
+  readonly files: StoppedFiles;
+  readonly found: Examination;
+  readonly out: string;
+  readonly format: OutputFormat;
+  /** The release of Go etcd that wrote the files: null if it is unknown, and undefined for Kvorum. */
+  readonly origin: ReturnType<typeof releaseOf> | undefined;
+}
+
+/** A plan that this command can apply. */
+interface Salvage {
+  readonly source: Source;
+  readonly json: object;
+  /** Returns the report, with `next` as the operator's next step. */
+  readonly describe: (next: string) => Block[];
+}
+
 async function repair(
   session: Session,
   files: StoppedFiles,
@@ -110,6 +129,53 @@ async function repair(
   wanted: OutputFormat,
 ): Promise<void> {
   const { flags } = session;
+  const task = await examine(session, files, out, wanted);
+  const { found } = task;
+  const { go, log, damage, suspicion, identity, members } = found;
+  // Some releases of Go etcd do not start if the WAL ends in a torn record.
+  const rewrites = flags.bool("rewrite") || (go !== null && log.isTorn && flags.bool("apply"));
+  const isDamaged = damage.length > 0 || rewrites;
+  if (!isDamaged && suspicion === null) return adviseStart(task, []);
+
+  const local = localMember(session, found);
+  const peers = await probePeers(session, {
+    clusterId: identity?.clusterId ?? null,
+    memberId: local.id,
+    members: members.list,
+  });
+  const chosen = await findPlan(task, { isDamaged, local, peers });
+  if (chosen.kind === "start") {
+    return adviseStart(
+      task,
+      peers,
+      "The others may need its vote. If it exits again although they have a quorum, run this command again.",
+    );
+  }
+  if (chosen.kind !== "salvage") {
+    session.print({ ...findingsJson(found), peers, plan: chosen }, [
+      ...describeDamage(found),
+      ...describeCluster(found, peers),
+      "Plan:",
+      ...numbered(chosen.steps),
+    ]);
+    throw new CommandError(ExitCode.Error, `nothing was changed: ${chosen.reason}`);
+  }
+
+  const salvage = await previewSalvage(task, peers, chosen);
+  if (flags.bool("apply")) return await applySalvage(task, local, salvage);
+  const more = applyFlags(wanted, task.origin);
+  session.print(salvage.json, [
+    ...salvage.describe(`Run this command again with: ${more}`),
+    `Nothing was changed. To repair the member, add: ${more}`,
+  ]);
+}
+
+async function examine(
+  session: Session,
+  files: StoppedFiles,
+  out: string,
+  wanted: OutputFormat,
+): Promise<Repair> {
   const found = await examineWithProgress(session, files);
   const { go, conflict } = found;
   const origin = go === null ? undefined : releaseOf(go);
@@ -119,64 +185,64 @@ async function repair(
   if (conflict !== null && found.damage.length === 0)
     throw new CommandError(ExitCode.Error, conflict);
   if (found.store !== null) requireSupportedVersion(found.store);
-  const { damage, harmless, suspicion, identity, members, log, committed, highest } = found;
-  const json = { repaired: false, damage, harmless, suspicion, lastKnownIndex: highest.index };
-  const details: Block[] = describeMember(found);
-  const startAsItIs = (...notes: string[]): void => {
-    const steps = go === null ? [] : stepsIfGoFails(found);
-    session.print({ ...json, plan: { kind: "start", ...(go === null ? {} : { steps }) } }, [
-      ...describeDamage(found),
-      ...details,
-      ...labeled("Plan", ["Start the member as it is.", ...notes, ...steps]),
-    ]);
-    // A script must not continue with an empty directory, in which a member would bootstrap.
-    if (flags.bool("apply"))
-      throw new CommandError(
-        ExitCode.Error,
-        `there is nothing to repair, so ${out} was not written`,
-      );
-  };
-  // Some releases of Go etcd do not start if the WAL ends in a torn record.
-  const rewrites = flags.bool("rewrite") || (go !== null && log.isTorn && flags.bool("apply"));
-  const isDamaged = damage.length > 0 || rewrites;
-  if (!isDamaged && suspicion === null) return startAsItIs();
+  return { session, files, found, out, format, origin };
+}
 
-  const local = localMember(session, found);
-  const peers = await probePeers(session, {
-    clusterId: identity?.clusterId ?? null,
-    memberId: local.id,
-    members: members.list,
-  });
-  if (peers.length > 0) details.push("", peerTable(peers), "");
+function findingsJson({ damage, harmless, suspicion, highest }: Examination): object {
+  return { repaired: false, damage, harmless, suspicion, lastKnownIndex: highest.index };
+}
+
+function describeCluster(found: Examination, peers: Evidence["peers"]): Block[] {
+  return [...describeMember(found), ...(peers.length > 0 ? ["", peerTable(peers), ""] : [])];
+}
+
+function adviseStart(
+  { session, found, out }: Repair,
+  peers: Evidence["peers"],
+  ...notes: string[]
+): void {
+  const { go } = found;
+  const steps = go === null ? [] : stepsIfGoFails(found);
+  session.print(
+    { ...findingsJson(found), plan: { kind: "start", ...(go === null ? {} : { steps }) } },
+    [
+      ...describeDamage(found),
+      ...describeCluster(found, peers),
+      ...labeled("Plan", ["Start the member as it is.", ...notes, ...steps]),
+    ],
+  );
+  // A script must not continue with an empty directory, in which a member would bootstrap.
+  if (session.flags.bool("apply"))
+    throw new CommandError(ExitCode.Error, `there is nothing to repair, so ${out} was not written`);
+}
+
+async function findPlan(
+  { session, files, found }: Repair,
+  known: Pick<Evidence, "isDamaged" | "local" | "peers">,
+): Promise<Plan<Source>> {
+  const { flags } = session;
+  const { go, members, committed, highest } = found;
   const evidence = {
-    isDamaged,
-    local,
+    ...known,
     members,
     committed,
     highest,
-    peers,
     areOthersLost: flags.bool("others-lost"),
     hasArchive: hasArchive(session) || flags.string("from-snapshot") !== "",
     isGo: go !== null,
   };
   const goStores = () => (go === null ? undefined : databaseSources(session, files, found, go));
   const sources = needsSources(evidence) ? await findSources(session, found, await goStores()) : [];
-  const chosen = choosePlan(evidence, sources);
-  if (chosen.kind === "start") {
-    return startAsItIs(
-      "The others may need its vote. If it exits again although they have a quorum, run this command again.",
-    );
-  }
-  if (chosen.kind !== "salvage") {
-    session.print({ ...json, peers, plan: chosen }, [
-      ...describeDamage(found),
-      ...details,
-      "Plan:",
-      ...numbered(chosen.steps),
-    ]);
-    throw new CommandError(ExitCode.Error, `nothing was changed: ${chosen.reason}`);
-  }
+  return choosePlan(evidence, sources);
+}
 
+/** Determines what the plan keeps and loses. */
+async function previewSalvage(
+  { session, found, format }: Repair,
+  peers: Evidence["peers"],
+  chosen: Extract<Plan<Source>, { kind: "salvage" }>,
+): Promise<Salvage> {
+  const { go, log } = found;
   const { source, options } = chosen;
   const choice = go === null ? source : await completeGoSource(session, go, log, source);
   const keptIndex = choice.reach.index;
@@ -214,7 +280,7 @@ async function repair(
     ...labeled("Loses", summary),
     ...labeled("Next", [next]),
     "",
-    ...details,
+    ...describeCluster(found, peers),
     ...labeled("Plan", [describePlan(choice)]),
     // After a gap, most later writes are still there, so the proved revision would mislead.
     ...(summary === losses
@@ -226,25 +292,25 @@ async function repair(
     ...warnings,
     "",
   ];
-  if (!flags.bool("apply")) {
-    const more = applyFlags(wanted, origin);
-    session.print({ ...json, peers, plan }, [
-      ...describe(`Run this command again with: ${more}`),
-      `Nothing was changed. To repair the member, add: ${more}`,
-    ]);
-    return;
-  }
-  const intent = intentOf(found, local, choice);
-  const target = { files, out, source: choice, log, intent, format };
+  return { source: choice, json: { ...findingsJson(found), peers, plan }, describe };
+}
+
+async function applySalvage(
+  { session, files, found, out, format, origin }: Repair,
+  local: Member,
+  { source, json, describe }: Salvage,
+): Promise<void> {
+  const intent = intentOf(found, local, source);
+  const target = { files, out, source, log: found.log, intent, format };
   const isAuthEnabled = await writeRepaired(session, target, (store) => {
     // The log or the backup may have raised the version.
     requireSupportedVersion(readStoreFacts(store));
-    if (!flags.bool("disable-auth")) requireAuthKept(found, choice, store);
+    if (!session.flags.bool("disable-auth")) requireAuthKept(found, source, store);
     return readAuth(store).mayBeEnabled;
   });
   const memberId = memberIdText(intent.newMemberId);
   const steps = stepsAfterRepair(files, out, format);
-  session.print({ ...json, peers, plan, repaired: true, memberId, out, isAuthEnabled }, [
+  session.print({ ...json, repaired: true, memberId, out, isAuthEnabled }, [
     ...describe(steps[0]!),
     `Repaired: ${out} ${format.isSnapshot ? "is a snapshot file" : `holds member ${memberId}`}. Authentication is ${isAuthEnabled ? "on" : "OFF"}.`,
     ...numbered([
