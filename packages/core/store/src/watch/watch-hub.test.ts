@@ -474,6 +474,7 @@ test("watchRejection() returns the reason for an invalid watch request (checklis
   assert.equal(rejection("a", "b"), null);
   const compacted = "etcdserver: mvcc: required revision has been compacted";
   assert.equal(rejection("a", "", -1), compacted);
+  assert.equal(rejection("b", "a", -1), compacted);
 });
 
 test("publish() rejects out-of-order revisions and reentrant calls from a sink", () => {

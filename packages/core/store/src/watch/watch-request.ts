@@ -17,6 +17,7 @@ export function watchRejection(request: {
   readonly rangeEnd: Uint8Array;
   readonly startRevision: number;
 }): string | null {
+  if (request.startRevision < 0) return errorTable.Compacted.text;
   const { key, rangeEnd } = request;
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
   if (rangeEnd.length > 0 && !isOpen) {
@@ -25,6 +26,5 @@ export function watchRejection(request: {
     const isEmpty = key.length > 0 && compareBytes(key, rangeEnd) >= 0;
     if (isEmpty) return RANGE_IS_EMPTY;
   }
-  if (request.startRevision < 0) return errorTable.Compacted.text;
   return null;
 }

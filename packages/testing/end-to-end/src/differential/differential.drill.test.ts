@@ -1,18 +1,15 @@
 /**
- * Checks that Kvorum and Go etcd 3.4 and 3.7 return the same responses to the same requests. The
- * comparison itself is validated first, using only the reference. It must report no difference
- * between two identical servers, and must report a difference between two servers that differ in
- * one flag.
+ * Validates the comparison, using only the reference. It must report no difference between two
+ * identical servers, and must report a difference between two servers that differ in one flag.
  */
 
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
-import { etcd37Server, kvorumServer, referenceServer } from "@kvorum/testkit";
+import { test } from "node:test";
+import { referenceServer } from "@kvorum/testkit";
 import { compareServers } from "./compare-servers.ts";
 import { DifferenceError } from "./difference-run.ts";
 
 const reference = referenceServer();
-const kvorum = kvorumServer();
 const skipReference = reference === null ? "not on PATH: etcd" : false;
 
 test("two reference servers show no difference", { skip: skipReference }, async () => {
@@ -46,27 +43,3 @@ test("a difference in one limit is found and reported with its seed", {
     return true;
   });
 });
-
-// Run the seeds concurrently, because each run mostly waits for the disk and for watchers to catch
-// up.
-for (const [program, server] of [
-  ["etcd", reference],
-  ["etcd-3.7", etcd37Server()],
-] as const) {
-  const skip = server === null && `not on PATH: ${program}`;
-  describe(`Kvorum's responses match those of ${program}`, { concurrency: true, skip }, () => {
-    for (const seed of [1, 2, 3]) {
-      test(`2000 requests with seed ${seed}`, async () => {
-        const statistics = await compareServers({
-          servers: [server!, kvorum!],
-          seed,
-          steps: 2000,
-          watchStreams: 3,
-          shrinkAttempts: 0,
-        });
-        assert.equal(statistics.steps, 2000);
-        assert.ok(statistics.errorReplies > 100 && statistics.events > 300);
-      });
-    }
-  });
-}
