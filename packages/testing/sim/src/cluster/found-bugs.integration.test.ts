@@ -8,6 +8,7 @@ import { readWalSnapshots } from "@kvorum/storage";
 import { calmDisk } from "../environment/disk.ts";
 import { setWalDefaults } from "../environment/wal-settings.ts";
 import { makeCluster } from "../testing/calm-cluster.ts";
+import { start } from "../testing/scripted-cluster.ts";
 import type { SimulatedMember } from "./cluster.ts";
 
 test("Member stops even if proposals are waiting for a leader", async () => {
@@ -732,4 +733,16 @@ test("Adding members concurrently does not break quorum", async () => {
   } finally {
     undo();
   }
+});
+
+test("a member's injected crash is not thrown inside a peer that reads its sync age", async (t) => {
+  t.after(setWalDefaults(65_536));
+  const { cluster, leader, followers, put, run, stall } = await start();
+  const victim = followers[0]!;
+  stall(victim, 5000);
+  put(leader);
+  await run(100);
+  const { process } = victim.life!;
+  process.dieAfter(1, () => cluster.crash(victim, "exit"));
+  assert.deepEqual([leader.life!.transport!.syncAgeMsOf(victim.id), process.isAlive], [0, false]);
 });

@@ -138,7 +138,12 @@ export class SimulatedTransport implements PeerTransport {
 
   syncAgeMsOf(id: bigint): number {
     if (this.activeSinceMs(id) === null) return 0;
-    return this.#peers.get(id)!.station!.receiver.syncAgeMs?.() ?? 0;
+    let ageMs = 0;
+    // Reading the peer's clock can trigger its injected crash, which must not reach this member.
+    unlessDead(() => {
+      ageMs = this.#peers.get(id)!.station!.receiver.syncAgeMs?.() ?? 0;
+    });
+    return ageMs;
   }
 
   activeSinceMs(id: bigint): number | null {
