@@ -4,7 +4,11 @@ import { utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
 import { GatewayPeer } from "../auth/gateway-peer.ts";
-import { type CallRecord, ServedMemberAlone } from "../testing/served-member-alone.ts";
+import {
+  type CallRecord,
+  RecordedCall,
+  ServedMemberAlone,
+} from "../testing/served-member-alone.ts";
 
 function watch(
   member: ServedMemberAlone,
@@ -66,4 +70,14 @@ test("at shutdown, a JSON watcher gets progress only if it wants it", async () =
   member.apply(RequestField.COMPACTION, pb.encodeCompactionRequest({ revision: 3 }), null);
   member.services.endStreams();
   assert.deepEqual([received(idle), received(wanting)], [[], [[3]]]);
+});
+
+test("only the first request of a stream is redirected as a new watch", (t) => {
+  const member = new ServedMemberAlone();
+  const { mock } = t.mock.method(member.redirects, "takes");
+  const call = new RecordedCall("/etcdserverpb.Watch/Watch");
+  member.routes.find(call.path)!.bidiStreamHandler!(call);
+  for (const key of [Uint8Array.of(1), Uint8Array.of(2)])
+    call.deliver(pb.encodeWatchRequest({ createRequest: { key } }));
+  assert.deepEqual([mock.callCount(), call.messages.length], [1, 2]);
 });

@@ -22,6 +22,7 @@ after(() => rmSync(root, { recursive: true, force: true }));
 async function restoreTo(
   fileSystem: NodeFileSystem,
   places: { dataDirectory: string; walDirectory: string },
+  bumpRevision = 0,
 ): Promise<void> {
   const url = "http://127.0.0.1:2380";
   const cluster = await newCluster({
@@ -37,7 +38,7 @@ async function restoreTo(
       ...ports,
       ...places,
       cluster,
-      bumpRevision: 0,
+      bumpRevision,
       release: null,
       log: () => {},
       onProgress: () => {},
@@ -83,4 +84,14 @@ test("restore() accepts the default WAL directory when it is given explicitly", 
   const walDirectory = join(dataDirectory, "member", "wal");
   await restoreTo(new NodeFileSystem(), { dataDirectory, walDirectory });
   assert.deepEqual(readdirSync(join(dataDirectory, "member")).sort(), ["snap", "wal"]);
+});
+
+test("restore() rejects a bump that would make the revision inexact", async () => {
+  const dataDirectory = join(root, "bumped");
+  const places = { dataDirectory, walDirectory: join(dataDirectory, "member", "wal") };
+  await assert.rejects(
+    restoreTo(new NodeFileSystem(), places, Number.MAX_SAFE_INTEGER),
+    /cannot be raised by/,
+  );
+  assert.ok(!existsSync(join(dataDirectory, "member")));
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { chownSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { NodeFileSystem } from "@kvorum/storage";
@@ -23,3 +23,25 @@ for (const occupied of ["wal", "data/member/wal"]) {
     assert.doesNotThrow(() => new Replacement(destination, true));
   });
 }
+
+test("the directory of a replaced WAL belongs to the data's owner", {
+  skip: process.getuid?.() !== 0 && "needs root",
+}, () => {
+  using directory = TemporaryDirectory.create({ name: "replacement" });
+  const [dataDirectory, walDirectory] = [join(directory.path, "data"), join(directory.path, "wal")];
+  for (const path of [dataDirectory, walDirectory]) mkdirSync(path);
+  chownSync(dataDirectory, 1234, 1234);
+  writeFileSync(join(walDirectory, "0000000000000000-0000000000000000.wal"), "x");
+  const fileSystem = new NodeFileSystem();
+  using replacement = new Replacement(
+    { fileSystem, dataDirectory, walDirectory, release: null },
+    true,
+  );
+  replacement.lock();
+  mkdirSync(join(replacement.staged.dataDirectory, "member"));
+  mkdirSync(replacement.staged.walDirectory!);
+  assert.deepEqual(
+    replacement.commit(1).map((path) => statSync(path).uid),
+    [1234],
+  );
+});
