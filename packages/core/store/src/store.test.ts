@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToHex, SeededRandom } from "@kvorum/base";
+import { testSeeds } from "@kvorum/base/testing";
 import { etcdserverpb, type Init } from "@kvorum/proto";
 import { MemoryBackend } from "./testing/memory-backend.ts";
 import { bytes, StoreHarness } from "./testing/store-harness.ts";
 import type { WatchBatch, Watcher } from "./watch/watcher.ts";
 
-const SEED = 31_7;
+const SEEDS = testSeeds("1-2");
 
 interface ModelKey {
   readonly value: string;
@@ -82,103 +83,107 @@ function randomKey(random: SeededRandom): string {
   return `${"ab\xff"[random.below(3)]}${"x".repeat(random.below(3))}${random.below(12)}`;
 }
 
-test("Store agrees with a plain model over puts, deletes, txns, leases, compactions, restarts", () => {
-  const random = new SeededRandom(SEED);
-  const h = new StoreHarness();
-  const model = new Model();
-  const leases: bigint[] = [];
-  let compacted = -1;
-  for (let step = 0; step < 4000; step++) {
-    const context = `seed ${SEED}, step ${step}`;
-    const kind = random.below(100);
-    if (kind < 45) {
-      const key = randomKey(random);
-      const lease = leases.length > 0 && random.chance(1, 3) ? random.pick(leases) : 0n;
-      h.put(key, `${step}`, { lease });
-      model.begin();
-      model.put(key, `${step}`, lease);
-      model.end(true);
-    } else if (kind < 60) {
-      const start = randomKey(random);
-      const end = random.pick(["", "\0", randomKey(random)]);
-      const { deleted } = h.delete(start, end);
-      model.begin();
-      assert.equal(deleted, model.delete(start, end), context);
-      model.end(deleted > 0);
-    } else if (kind < 75) {
-      const ops: Init<etcdserverpb.RequestOp>[] = [];
-      model.begin();
-      let changed = false;
-      const used = new Set<string>();
-      for (let i = random.below(5); i >= 0; i--) {
+for (const seed of SEEDS) {
+  test(`Store agrees with a plain model over puts, deletes, txns, leases, compactions, restarts (seed ${seed})`, () => {
+    const random = new SeededRandom(seed);
+    const h = new StoreHarness();
+    const model = new Model();
+    const leases: bigint[] = [];
+    let compacted = -1;
+    for (let step = 0; step < 4000; step++) {
+      const context = `seed ${seed}, step ${step}`;
+      const kind = random.below(100);
+      if (kind < 45) {
         const key = randomKey(random);
-        if (used.has(key)) continue;
-        used.add(key);
-        if (random.chance(2, 3)) {
-          ops.push({ requestPut: { key: bytes(key), value: bytes(`${step}.${i}`) } });
-          model.put(key, `${step}.${i}`, 0n);
-          changed = true;
-        } else {
-          ops.push({ requestDeleteRange: { key: bytes(key) } });
-          if (model.delete(key, "") > 0) changed = true;
+        const lease = leases.length > 0 && random.chance(1, 3) ? random.pick(leases) : 0n;
+        h.put(key, `${step}`, { lease });
+        model.begin();
+        model.put(key, `${step}`, lease);
+        model.end(true);
+      } else if (kind < 60) {
+        const start = randomKey(random);
+        const end = random.pick(["", "\0", randomKey(random)]);
+        const { deleted } = h.delete(start, end);
+        model.begin();
+        assert.equal(deleted, model.delete(start, end), context);
+        model.end(deleted > 0);
+      } else if (kind < 75) {
+        const ops: Init<etcdserverpb.RequestOp>[] = [];
+        model.begin();
+        let changed = false;
+        const used = new Set<string>();
+        for (let i = random.below(5); i >= 0; i--) {
+          const key = randomKey(random);
+          if (used.has(key)) continue;
+          used.add(key);
+          if (random.chance(2, 3)) {
+            ops.push({ requestPut: { key: bytes(key), value: bytes(`${step}.${i}`) } });
+            model.put(key, `${step}.${i}`, 0n);
+            changed = true;
+          } else {
+            ops.push({ requestDeleteRange: { key: bytes(key) } });
+            if (model.delete(key, "") > 0) changed = true;
+          }
         }
+        h.txn({ success: ops });
+        model.end(changed);
+      } else if (kind < 80) {
+        const id = BigInt.asIntN(64, BigInt(random.nextUint32()) << BigInt(random.below(33)));
+        if (id !== 0n && h.apply({ leaseGrant: { ID: id, TTL: 100 } }).error === null) {
+          leases.push(id);
+        }
+      } else if (kind < 83 && leases.length > 0) {
+        const [id] = leases.splice(random.below(leases.length), 1);
+        h.revoke(id!);
+        model.begin();
+        const keys = [...model.now].filter(([, kv]) => kv.lease === id).map(([key]) => key);
+        for (const key of keys) model.delete(key, "");
+        model.end(keys.length > 0);
+      } else if (kind < 86) {
+        const revision = compacted + 1 + random.below(Math.max(1, model.revision - compacted));
+        if (revision <= model.revision && revision > Math.max(0, compacted)) {
+          h.compact(revision, { isFinished: random.chance(1, 2) });
+          compacted = revision;
+        }
+      } else if (kind < 87) h.reopen();
+      else {
+        const oldest = Math.max(1, compacted);
+        const revision = oldest + random.below(model.revision - oldest + 1);
+        const start = randomKey(random);
+        const end = random.pick(["", "\0", randomKey(random)]);
+        assert.deepEqual(list(h, start, end, revision), model.list(start, end, revision), context);
       }
-      h.txn({ success: ops });
-      model.end(changed);
-    } else if (kind < 80) {
-      const id = BigInt.asIntN(64, BigInt(random.nextUint32()) << BigInt(random.below(33)));
-      if (id !== 0n && h.apply({ leaseGrant: { ID: id, TTL: 100 } }).error === null) {
-        leases.push(id);
-      }
-    } else if (kind < 83 && leases.length > 0) {
-      const [id] = leases.splice(random.below(leases.length), 1);
-      h.revoke(id!);
-      model.begin();
-      const keys = [...model.now].filter(([, kv]) => kv.lease === id).map(([key]) => key);
-      for (const key of keys) model.delete(key, "");
-      model.end(keys.length > 0);
-    } else if (kind < 86) {
-      const revision = compacted + 1 + random.below(model.revision - compacted);
-      if (revision <= model.revision && revision > Math.max(0, compacted)) {
-        h.compact(revision, { isFinished: random.chance(1, 2) });
-        compacted = revision;
-      }
-    } else if (kind < 87) h.reopen();
-    else {
-      const oldest = Math.max(1, compacted);
-      const revision = oldest + random.below(model.revision - oldest + 1);
-      const start = randomKey(random);
-      const end = random.pick(["", "\0", randomKey(random)]);
-      assert.deepEqual(list(h, start, end, revision), model.list(start, end, revision), context);
+      assert.equal(h.store.revision, model.revision, context);
+      assert.equal(h.store.keysCount, model.now.size, context);
     }
-    assert.equal(h.store.revision, model.revision, context);
-    assert.equal(h.store.keysCount, model.now.size, context);
-  }
-});
+  });
+}
 
-test("two stores that apply the same entries have equal hashes, regardless of local activity", () => {
-  const random = new SeededRandom(SEED);
-  const a = new StoreHarness({ hashSeed: 1 });
-  const b = new StoreHarness({ hashSeed: 2 });
-  for (let step = 0; step < 2000; step++) {
-    const key = bytes(randomKey(random));
-    const kind = random.below(20);
-    const request =
-      kind < 12
-        ? { put: { key, value: random.bytes(20) } }
-        : kind < 15
-          ? { deleteRange: { key, rangeEnd: bytes(random.pick(["", "b", "\0"])) } }
-          : kind < 19
-            ? { txn: { success: [{ requestPut: { key } }], failure: [] } }
-            : { compaction: { revision: random.below(step + 2) } };
-    const outcomes = [a.apply(request), b.apply(request)];
-    assert.equal(outcomes[0]!.error?.code, outcomes[1]!.error?.code);
-    assert.deepEqual(outcomes[0]!.response, outcomes[1]!.response);
-    if (random.chance(1, 20)) a.store.runCompactionSlice();
-    if (random.chance(1, 50)) b.reopen();
-  }
-  assert.deepEqual(a.hashKv(0), b.hashKv(0), `seed ${SEED}`);
-});
+for (const seed of SEEDS) {
+  test(`two stores that apply the same entries have equal hashes, regardless of local activity (seed ${seed})`, () => {
+    const random = new SeededRandom(seed);
+    const a = new StoreHarness({ hashSeed: 1 });
+    const b = new StoreHarness({ hashSeed: 2 });
+    for (let step = 0; step < 2000; step++) {
+      const key = bytes(randomKey(random));
+      const kind = random.below(20);
+      const request =
+        kind < 12
+          ? { put: { key, value: random.bytes(20) } }
+          : kind < 15
+            ? { deleteRange: { key, rangeEnd: bytes(random.pick(["", "b", "\0"])) } }
+            : kind < 19
+              ? { txn: { success: [{ requestPut: { key } }], failure: [] } }
+              : { compaction: { revision: random.below(step + 2) } };
+      const outcomes = [a.apply(request), b.apply(request)];
+      assert.equal(outcomes[0]!.error?.code, outcomes[1]!.error?.code);
+      assert.deepEqual(outcomes[0]!.response, outcomes[1]!.response);
+      if (random.chance(1, 20)) a.store.runCompactionSlice();
+      if (random.chance(1, 50)) b.reopen();
+    }
+    assert.deepEqual(a.hashKv(0), b.hashKv(0), `seed ${seed}`);
+  });
+}
 
 test("a watcher receives a txn's changes in one batch, in order, with previous values", () => {
   const h = new StoreHarness();

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom, utf8ToBytes } from "@kvorum/base";
+import { testSeeds } from "@kvorum/base/testing";
 import { CATALOG_ROOT, NODE_CHECKS } from "../model/keys.ts";
 import { CatalogView } from "./catalog-view.ts";
 
@@ -28,7 +29,7 @@ const VALUES = [
   '{"address":"10.0.0.1"}',
 ];
 
-for (const seed of [1, 2, 3]) {
+for (const seed of testSeeds("3")) {
   test(`arbitrary keys and values fail no assertion, and leave nothing behind (seed ${seed})`, () => {
     const random = new SeededRandom(seed);
     const pick = (list: readonly string[]): string =>

@@ -11,7 +11,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToHex, SeededRandom } from "@kvorum/base";
-import { IS_DRILL } from "@kvorum/base/testing";
+import { IS_DRILL, testSeeds } from "@kvorum/base/testing";
 import type { raftpb } from "@kvorum/proto";
 import { SnapshotFiles } from "../snapshot/snapshot-files.ts";
 import {
@@ -24,7 +24,7 @@ import { readWalSnapshots } from "./locked-log.ts";
 import { purgeSegments } from "./purge-segments.ts";
 import { type OpenedWal, Wal } from "./wal.ts";
 
-const SEEDS = IS_DRILL ? [101, 102, 103] : [101];
+const SEEDS = testSeeds(IS_DRILL ? "101-103" : "101-101");
 const RANDOM_SUBSETS = 4;
 const MIN_STATES = 1_700 * SEEDS.length;
 

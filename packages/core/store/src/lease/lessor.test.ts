@@ -8,6 +8,7 @@ import {
   SeededRandom,
   utf8ToBytes,
 } from "@kvorum/base";
+import { testSeeds } from "@kvorum/base/testing";
 import { leasepb, RequestError } from "@kvorum/proto";
 import { PermittedRanges } from "../auth/permitted-ranges.ts";
 import { MemoryBackend } from "../testing/memory-backend.ts";
@@ -612,62 +613,66 @@ test("counters track grants, revokes and granted TTLs", () => {
   assert.equal(counters.ttlBuckets[2], 2);
 });
 
-const SEED = 68;
+const SEEDS = testSeeds("1-3");
 
-test(`model test: leases never expire early or get lost across leader changes (seed ${SEED})`, () => {
-  const random = new SeededRandom(SEED);
-  for (let round = 0; round < 20; round++) {
-    const f = new Fixture();
-    const endMs = new Map<bigint, number>();
-    const ttls = new Map<bigint, number>();
-    for (let step = 0; step < 300; step++) {
-      const id = BigInt(1 + random.below(40));
-      const choice = random.below(10);
-      if (choice < 3 && !f.lessor.exists(id)) {
-        const ttl = f.grant(id, random.below(20));
-        ttls.set(id, ttl);
-        endMs.set(id, f.nowMs + ttl * 1000);
-      } else if (choice < 5) {
-        const outcome = f.lessor.renew(id, f.nowMs);
-        const expected = !endMs.has(id)
-          ? "unknown"
-          : endMs.get(id)! <= f.nowMs
-            ? "expired"
-            : ttls.get(id);
-        assert.equal(outcome, expected);
-        if (typeof outcome === "number") endMs.set(id, f.nowMs + outcome * 1000);
-      } else if (choice < 6 && f.lessor.exists(id)) {
-        f.lessor.remove(id);
-        endMs.delete(id);
-      } else if (choice === 6 && random.chance(1, 5)) {
-        f.lessor.demote();
-        f.nowMs += random.below(10_000);
-        f.promote();
-        for (const known of endMs.keys()) {
-          endMs.set(known, f.nowMs + ELECTION_MS + ttls.get(known)! * 1000);
-        }
-      } else f.nowMs += random.below(3000);
-      const expired = new Set(f.takeExpired());
-      for (const [known, end] of endMs) {
-        assert.equal(expired.has(known), end <= f.nowMs, `lease ${known} in round ${round}`);
-        if (expired.has(known) && random.chance(9, 10)) {
-          f.lessor.remove(known);
-          endMs.delete(known);
-        } else if (expired.has(known)) {
-          // Simulate a lost revoke. The lease is returned again after the retry interval.
-          f.nowMs += EXPIRED_RETRY_MS;
-          assert.ok(f.takeExpired().includes(known));
-          f.lessor.remove(known);
-          endMs.delete(known);
-          // Other leases may have expired during the retry interval, and were returned by the same
-          // call.
-          for (const [other, otherEnd] of endMs) {
-            if (otherEnd > f.nowMs) continue;
-            f.lessor.remove(other);
-            endMs.delete(other);
+for (const seed of SEEDS) {
+  test(`model test: leases never expire early or get lost across leader changes (seed ${seed})`, () => {
+    const random = new SeededRandom(seed);
+    for (let round = 0; round < 20; round++) {
+      const f = new Fixture();
+      const endMs = new Map<bigint, number>();
+      const ttls = new Map<bigint, number>();
+      for (let step = 0; step < 300; step++) {
+        const id = BigInt(1 + random.below(40));
+        const choice = random.below(10);
+        if (choice < 3 && !f.lessor.exists(id)) {
+          const ttl = f.grant(id, random.below(20));
+          ttls.set(id, ttl);
+          endMs.set(id, f.nowMs + ttl * 1000);
+        } else if (choice < 5) {
+          const outcome = f.lessor.renew(id, f.nowMs);
+          const expected = !endMs.has(id)
+            ? "unknown"
+            : endMs.get(id)! <= f.nowMs
+              ? "expired"
+              : ttls.get(id);
+          assert.equal(outcome, expected);
+          // A renewal keeps the extension that the lease received at the promotion.
+          if (typeof outcome === "number")
+            endMs.set(id, Math.max(endMs.get(id)!, f.nowMs + outcome * 1000));
+        } else if (choice < 6 && f.lessor.exists(id)) {
+          f.lessor.remove(id);
+          endMs.delete(id);
+        } else if (choice === 6 && random.chance(1, 5)) {
+          f.lessor.demote();
+          f.nowMs += random.below(10_000);
+          f.promote();
+          for (const known of endMs.keys()) {
+            endMs.set(known, f.nowMs + ELECTION_MS + ttls.get(known)! * 1000);
+          }
+        } else f.nowMs += random.below(3000);
+        const expired = new Set(f.takeExpired());
+        for (const [known, end] of endMs) {
+          assert.equal(expired.has(known), end <= f.nowMs, `lease ${known} in round ${round}`);
+          if (expired.has(known) && random.chance(9, 10)) {
+            f.lessor.remove(known);
+            endMs.delete(known);
+          } else if (expired.has(known)) {
+            // Simulate a lost revoke. The lease is returned again after the retry interval.
+            f.nowMs += EXPIRED_RETRY_MS;
+            assert.ok(f.takeExpired().includes(known));
+            f.lessor.remove(known);
+            endMs.delete(known);
+            // Other leases may have expired during the retry interval, and were returned by the same
+            // call.
+            for (const [other, otherEnd] of endMs) {
+              if (otherEnd > f.nowMs) continue;
+              f.lessor.remove(other);
+              endMs.delete(other);
+            }
           }
         }
       }
     }
-  }
-});
+  });
+}

@@ -7,6 +7,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES, latin1ToBytes, SeededRandom } from "@kvorum/base";
+import { testSeeds } from "@kvorum/base/testing";
 import { mvccpb } from "@kvorum/proto";
 import {
   decodeBatch,
@@ -19,7 +20,7 @@ import {
 import { WatchHub } from "./watch-hub.ts";
 import type { Watcher } from "./watcher.ts";
 
-const SEEDS = 60;
+const SEEDS = testSeeds("60");
 const STEPS = 300;
 const KEYS = ["a", "a\0", "aa", "b", "b\xff", "\xff\xff"];
 const ANY = Number.POSITIVE_INFINITY;
@@ -272,8 +273,8 @@ function assertEvent(
   }
 }
 
-test(`watchers see the model's events under random operations (seeds 1 to ${SEEDS})`, () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+test(`watchers see the model's events under random operations (seeds ${SEEDS[0]} to ${SEEDS.at(-1)})`, () => {
+  for (const seed of SEEDS) {
     const environment = new World(seed);
     try {
       for (let i = 0; i < STEPS; i++) environment.step();

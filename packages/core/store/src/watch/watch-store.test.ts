@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES, latin1ToBytes, SeededRandom } from "@kvorum/base";
+import { testSeeds } from "@kvorum/base/testing";
 import { type etcdserverpb, type Init, mvccpb, raftpb } from "@kvorum/proto";
 import type { BucketName } from "../backend-port.ts";
 import { MemoryBackend } from "../testing/memory-backend.ts";
@@ -106,7 +107,7 @@ test("leases and their keys are restored after a restart", () => {
   assert.deepEqual(harness.list("\0", { rangeEnd: "\0" }), ["a=v@2"]);
 });
 
-const SEED = 54;
+const SEEDS = testSeeds("54-73");
 const KEYS = ["a", "a1", "b", "b\xff", "c\0"];
 
 class Cluster {
@@ -244,8 +245,8 @@ class Cluster {
   }
 }
 
-test(`watchers on a follower see the same events as on the leader (seeds ${SEED} to ${SEED + 19})`, () => {
-  for (let seed = SEED; seed < SEED + 20; seed++) {
+test(`watchers on a follower see the same events as on the leader (seeds ${SEEDS[0]} to ${SEEDS.at(-1)})`, () => {
+  for (const seed of SEEDS) {
     const cluster = new Cluster(seed);
     try {
       for (let i = 0; i < 300; i++) cluster.step();
