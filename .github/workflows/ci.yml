@@ -4,7 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
-  # These two events run the drills.
+  # These two events run the drills, and search new seeds.
   schedule:
     - cron: "17 3 * * *"
   workflow_dispatch:
@@ -17,14 +17,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && '["drills"]' || '["product", "harnesses", "runtimes"]') }}
+        part: ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && '["drills", "explore"]' || '["product", "harnesses", "runtimes"]') }}
     runs-on: ubuntu-latest
     # The tests compare with Debian's packages, and need root to create network namespaces.
     # .ci/run downloads the versions of Node.js that it tests.
     container:
       image: node:24-bookworm
       options: --privileged --init
-    timeout-minutes: ${{ matrix.part == 'drills' && 180 || 45 }}
+    timeout-minutes: ${{ matrix.part == 'drills' && 180 || matrix.part == 'explore' && 60 || 45 }}
     steps:
       - uses: actions/checkout@v4
         with:

@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { relative } from "node:path";
+import { SEARCHES } from "../explore/searches.mjs";
 import { selectTests } from "../test-selection.mjs";
 import { packagesFolder } from "../workspaces.mjs";
 import { filesWithLongForm } from "./long-forms.mjs";
@@ -63,7 +64,13 @@ export function releaseChecks(key) {
     // A list of these files would approach the length limit of the command that npm runs.
     ci: { ...ci, args: ["test", "--", "--all", ...omitting([...separate, ...manual, ...drills])] },
     drills: testFiles(drills),
-    soak: { ...tests(SOAK, { KVORUM_SEEDS: "500", KVORUM_CRASH_CYCLES: "200" }), lane: "untimed" },
+    soak: { ...tests(SOAK, { KVORUM_CRASH_CYCLES: "200" }), lane: "untimed" },
+    explore: {
+      // The file's name has no key, so a failure also outlives a change of the code.
+      args: ["explore", "--", "--minutes=20", `--failures=${RESULTS}/failing-seeds.json`],
+      variables: { CI: "true" },
+      tests: SEARCHES.map(({ file }) => file),
+    },
     overlap: { args: ["soak", "--", "--overlap-minutes=5", `--seed=${seedOf(key)}`] },
     space: tests(SPACE, { KVORUM_SPACE_SOAK: "1" }),
     install: {

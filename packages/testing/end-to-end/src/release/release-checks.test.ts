@@ -63,7 +63,10 @@ test("a release check's key ignores documentation and tests, except those that i
 });
 
 test("the release checks run each test file once, and always those that read the manual", () => {
-  const checks = Object.values<{ args: string[]; always?: boolean; tests?: string[] }>(CHECKS);
+  // This check repeats files on other seeds.
+  const { explore, ...others } = CHECKS;
+  assert.deepEqual(explore.args, releaseChecks("b2").explore.args, "failures outlive the key");
+  const checks = Object.values<{ args: string[]; always?: boolean; tests?: string[] }>(others);
   const filesOf = ({ args }: { args: string[] }): string[] =>
     args[0] === "test" ? selectTests(args.slice(2)).files : [];
   for (const check of checks) assert.deepEqual(check.tests ?? [], filesOf(check));

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { IS_DRILL, searchSeeds } from "@kvorum/base/testing";
+import { IS_DRILL, searchSeeds, testSeeds } from "@kvorum/base/testing";
 import { TEST_DURATION_MS } from "./plan.ts";
 import { runSeeds } from "./seeds-thread.ts";
 
@@ -22,4 +22,10 @@ test(`${seeds.length} simulated clusters uphold every guarantee`, async (t) => {
     operations > (seeds.length - 10) * 150,
     `only ${operations} requests received a response`,
   );
+});
+
+// A longer fault phase lets partitions and pauses outlast leases and request timeouts.
+test("simulated clusters survive long faults", async () => {
+  const options = { seeds: testSeeds(IS_DRILL ? "20" : "2"), durationMs: 15_000 };
+  assert.deepEqual((await runSeeds({ ...options, twiceEvery: TWICE_EVERY })).failures, []);
 });
