@@ -414,6 +414,7 @@ test("a source of secrets shows no old or new value, and neither does its undo",
     `${root}/mount/k --as-key k`,
     `${manifest} --flatten`,
     `${manifest} --as-key k`,
+    `${save("list.yaml", "kind: List\nitems: [{kind: Secret, data: {k: hunter2}}]")} --flatten`,
   ]) {
     const line = `import ${source} --prefix a/ --prune`;
     assert.match(

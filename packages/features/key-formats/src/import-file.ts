@@ -83,9 +83,12 @@ export function parseImport(
 
 function describesSecret({ items = [], origin }: ImportFile): boolean {
   if (origin === "whole") return isSecretManifest(items[0]!["value"] as string);
+  // `kubectl get secrets` writes a `List`. Its removed items are secrets too.
   return items.some(
     (item) =>
-      item?.["key"] === "kind" && (item["value"] === "Secret" || item["value"] === "SecretList"),
+      typeof item?.["key"] === "string" &&
+      /^(?:items\/\d+\/)?kind$/.test(item["key"]) &&
+      (item["value"] === "Secret" || item["value"] === "SecretList"),
   );
 }
 
@@ -124,7 +127,7 @@ function parseFile(bytes: Uint8Array, fileName: string, options: ReadOptions): I
 function formatOf(fileName: string): string {
   const name = fileName.toLowerCase();
   const extension = /\.([ct]sv|txt|json|ya?ml|properties)$/.exec(name)?.[1];
-  return extension ?? (isEnvFile(name) ? "env" : "");
+  return extension ?? (/\.env(?:\.[^/]*)?$/.test(name) ? "env" : "");
 }
 
 function parseText(text: string, format: string): ImportFile {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseImport } from "./import-file.ts";
 import { FlattenedSecrets, isSecret } from "./secrets.ts";
 
 test("private keys, URLs with passwords and secret settings are found", () => {
@@ -59,6 +60,15 @@ test("two-word names match across any separator, and short names match as whole 
 test("a stored .env file is a secret, but a property with such a name is not", () => {
   assert.ok(isSecret("a/prod.env", "A=b"));
   assert.ok(!isSecret("app.env", "production") && !isSecret("a.env.d/b", "A=b"));
+});
+
+test("a whole file holds secrets if it is a variant of .env, or a manifest in UTF-16", () => {
+  const holdsSecrets = (name: string, text: string) =>
+    parseImport(Buffer.from(`\ufeff${text}`, "utf16le"), name, { asKey: "k" }).holdsSecrets;
+  for (const name of [".env-prod", ".env_local", ".envrc"])
+    assert.ok(holdsSecrets(name, "A=b"), name);
+  assert.ok(!holdsSecrets("front.envoy.yaml", "a: b"));
+  assert.ok(holdsSecrets("a.yaml", "apiVersion: v1\r\nkind: Secret\r\n"));
 });
 
 test("a flattened name, flag or kind identifies only its related keys", () => {

@@ -24,13 +24,16 @@ function isSecretName(name: string): boolean {
   return SHORT_NAME.test(name.replace(/[^a-zA-Z\d/]+|(?<=[a-zA-Z\d])(?=[A-Z][a-z])/g, " "));
 }
 
-/** Matches `.env`, `shop.env` and `.env.local`. */
+/** Matches `.env`, `shop.env`, `.env.local`, `.env-prod` and `.envrc`. */
 export const isEnvFile = (path: string): boolean =>
-  /\.env(?:\.|$)/i.test(path.slice(path.lastIndexOf("/") + 1));
+  /\.env(?:rc)?(?![a-z])/i.test(path.slice(path.lastIndexOf("/") + 1));
+
+/** Lets a pattern also match ASCII text in UTF-16. */
+const withoutZeros = (text: string): string => text.replace(/\0/g, "");
 
 /** Whether YAML or JSON text describes a Kubernetes Secret. */
 export const isSecretManifest = (text: string): boolean =>
-  /\bkind[\\"']*\s*:[\s\\"']*Secret(?:List)?\b/.test(text);
+  /\bkind[\\"']*\s*:[\s\\"']*Secret(?:List)?\b/.test(withoutZeros(text));
 
 /** Whether plans and the console mask the value. Without a value, only the key is checked. */
 export function isSecret(key: string, value = ""): boolean {
@@ -47,6 +50,8 @@ export function isSecret(key: string, value = ""): boolean {
 export class FlattenedSecrets {
   /** In lowercase, and with a final slash unless empty. Each covers a key and the keys below it. */
   readonly #paths = new Set<string>();
+  /** The lengths of `#paths`. Hashing every prefix of a key would take quadratic time. */
+  readonly #lengths = new Set<number>();
 
   /** Pass both the old and the new value, because the items of a list can move. */
   observe(key: string, value: string): void {
@@ -54,19 +59,24 @@ export class FlattenedSecrets {
     if (field === null) return;
     const start = key.slice(0, field.index).toLowerCase();
     if (/kind/i.test(field[0])) {
-      if (value === "Secret") this.#paths.add(start);
+      if (value === "Secret") this.#add(start);
     } else if (/\d/.test(field[0])) {
       // The arguments `[--password, x]`
       if (/^-[\w.-]+$/.test(value) && isSecretName(value))
-        this.#paths.add(`${start}${Number(field[0]) + 1}/`);
-    } else if (isSecretName(value)) this.#paths.add(`${start}value/`);
+        this.#add(`${start}${Number(field[0]) + 1}/`);
+    } else if (isSecretName(value)) this.#add(`${start}value/`);
+  }
+
+  #add(path: string): void {
+    this.#paths.add(path);
+    this.#lengths.add(path.length);
   }
 
   has(key: string): boolean {
     if (this.#paths.size === 0) return false;
     const path = `${key.toLowerCase()}/`;
     for (const { index } of path.matchAll(/(?<![^/])/g))
-      if (this.#paths.has(path.slice(0, index))) return true;
+      if (this.#lengths.has(index) && this.#paths.has(path.slice(0, index))) return true;
     return false;
   }
 }
@@ -80,8 +90,7 @@ const URL_PASSWORD =
 
 /** Whether a value holds a private key, a URL with a password, a Secret, or a setting that is named like a secret. */
 function containsSecret(value: string): boolean {
-  // Without its zero bytes, ASCII text in UTF-16 also matches.
-  const text = value.replace(/\0/g, "");
+  const text = withoutZeros(value);
   if (PRIVATE_KEY.test(text) || URL_PASSWORD.test(text) || isSecretManifest(text)) return true;
   let previous = "";
   for (const { 0: word, index } of text.matchAll(/[\w.-]+/g)) {

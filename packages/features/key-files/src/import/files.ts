@@ -82,14 +82,14 @@ function listMounted(directory: string, mounts: Map<string, string>) {
   return [...merged.values()];
 }
 
-/** Whether the path resolves into the timestamped directory of a mounted ConfigMap or Secret. */
-export function isInVolume(path: string): boolean {
+/** Whether the path may resolve into the timestamped directory of a mounted ConfigMap or Secret. */
+export function mayBeInVolume(path: string): boolean {
   try {
     return /\/\.\.\d/.test(realpathSync.native(rawPath(path)));
   } catch (error) {
     // `/dev/stdin` can link to a pipe or a deleted file, which has no path.
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return false;
-    throw error;
+    // Other failures, such as an inaccessible parent of the working directory, leave it unknown.
+    return (error as NodeJS.ErrnoException).code !== "ENOENT";
   }
 }
 

@@ -9,7 +9,7 @@ import { withAdvice } from "@kvorum/key-formats/format-error";
 import { entriesOf, type ImportedEntry, parseImport } from "@kvorum/key-formats/import-file";
 import { IMPORT_BYTES } from "@kvorum/key-formats/limits";
 import { dataRows, isFilled, layoutOf, type Rows } from "@kvorum/key-formats/sheet";
-import { checkSize, isInVolume, readDirectory, readFile } from "./files.ts";
+import { checkSize, mayBeInVolume, readDirectory, readFile } from "./files.ts";
 
 const DIGEST_CHARS = 24;
 const FLAG_NAMES = { document: "--document N", asKey: "--as-key NAME" };
@@ -57,7 +57,7 @@ export function readSource(path: string, flags: FlagSet, terminal: Terminal): So
       skipped,
       nulls,
       warnings,
-      holdsSecrets: contents.holdsSecrets || (path !== "-" && isInVolume(path)),
+      holdsSecrets: contents.holdsSecrets || (path !== "-" && mayBeInVolume(path)),
       isEmptyPipe: contents.isEmptyPipe === true,
       digest: hash.digest("hex").slice(0, DIGEST_CHARS),
     };
