@@ -1,5 +1,6 @@
 // The reference pages of the commands: docs/reference/flags.md and docs/reference/commands.
 
+import { isDeepStrictEqual } from "node:util";
 import {
   etcdctl,
   etcdctlV2,
@@ -95,13 +96,33 @@ function entries(parent, parentName, depth = 1) {
   });
 }
 
-function section({ command, name, depth }) {
-  const { summary, positionals, notes, flags = [], groupFlags = [] } = command;
+/** A link replaces this many rows or more, if an earlier command on the page has the same ones. */
+const MIN_SHARED_FLAGS = 4;
+
+const flagsOf = ({ groupFlags = [], flags = [] }) => [...groupFlags, ...flags].map(describeFlag);
+
+function flagBlocks(command, earlier) {
+  const flags = flagsOf(command);
+  for (const other of earlier) {
+    const known = flagsOf(other.command);
+    const shared = flags.filter((flag) => known.some((one) => isDeepStrictEqual(one, flag)));
+    if (shared.length < MIN_SHARED_FLAGS) continue;
+    const link = `[${other.name}](#${other.name.replaceAll(" ", "-")})`;
+    return [
+      flagTable(flags.filter((flag) => !shared.includes(flag))),
+      `Flags shared with ${link}: ${shared.map(({ name }) => `\`--${name}\``).join(", ")}.`,
+    ];
+  }
+  return [flagTable(flags)];
+}
+
+function section({ command, name, depth }, index, all) {
+  const { summary, positionals, notes, groupFlags = [] } = command;
   return blocks(
     `${"#".repeat(depth + 1)} ${name}`,
     `${escaped(summary)}.${groupFlags.length === 0 ? "" : " Every subcommand takes these flags:"}`,
     positionals ? `\`\`\`text\n${name} ${positionals}\n\`\`\`` : "",
-    flagTable([...groupFlags, ...flags].map(describeFlag)),
+    ...flagBlocks(command, all.slice(0, index)),
     notes === undefined ? "" : formatNotes(notes),
   );
 }
