@@ -88,7 +88,7 @@ export function generateFiles(
     [
       "README.md",
       fillRegions("README.md", read("README.md"), {
-        benchmarks: `${summary(readmeHighlights, rows)}\n\n${[versions, ...separateCases(rows)].join("\n")}`,
+        benchmarks: `${summary(readmeHighlights, rows)}\n\n${[versions, ...separateCases(rows.filter(isInReadme))].join("\n")}`,
       }),
     ],
     ["docs/reference/benchmark-results.md", allResults(results)],
@@ -115,12 +115,14 @@ function describeRun(
   const rounds = Math.max(...rows.map((row) => row.values["kvorum"]?.rounds ?? 0));
   const missing = cases.filter((name) => !rows.some((row) => row.case === name));
   return [
-    `All figures come from one run of \`${command}\` on ${date}: commit ${commit} on Node.js ${node}, and Go etcd ${etcd}.`,
+    `Measured with \`${command}\` on ${date}: commit ${commit} on Node.js ${node}, and Go etcd ${etcd}.`,
     `Host: ${host}. Figures are medians of up to ${rounds} rounds, with the minimum and maximum in parentheses.`,
     ...separateCases(rows),
     ...(missing.length === 0 ? [] : [`Not measured: ${missing.join("; ")}.`]),
   ].join("\n");
 }
+
+const isInReadme = (row: Row): boolean => readmeHighlights.some((one) => one.case === row.case);
 
 function separateCases(rows: readonly Row[]): string[] {
   const lines = rows
