@@ -369,7 +369,10 @@ test("6.5.3: values are applied in order, before the acknowledgement", () => {
 test("6.5.3: data unblocked by a larger window or frame size is sent after the acknowledgement", () => {
   const harness = peer();
   harness.send(settings([4, 6]));
-  harness.request(1, UNARY, new Uint8Array(29_995));
+  const request = message(new Uint8Array(29_995));
+  harness.open(1, UNARY);
+  harness.send(frame(DATA, 0, 1, request.subarray(0, 15_000)));
+  harness.send(frame(DATA, END_STREAM, 1, request.subarray(15_000)));
   harness.take();
   harness.send(settings([4, 30_000], [5, 30_000]));
   assert.deepEqual(harness.lines(), [
