@@ -37,6 +37,13 @@ test("a client keeps its index only if a read has covered that revision", () => 
   assert.deepEqual(indexes, [10, 10, 11, 30, 40, 40, 40, 10]);
 });
 
+test("overlapping reads extend one span, so that none is evicted", () => {
+  const table = new IndexTable();
+  for (let horizon = 0; horizon < 90; horizon++)
+    assert.equal(table.indexOf(readAt(horizon + 5, { horizon }), 0), 5);
+  assert.equal(table.indexOf(readAt(99), 6), 6);
+});
+
 test("the least recently used span is evicted", () => {
   const table = new IndexTable();
   for (const revision of [10, 20, 30]) table.indexOf(readAt(revision), 0);
