@@ -3,7 +3,8 @@
  * being started. docs/spec/etcd-command.md 2.2 and 6.4.
  */
 
-import { compareText } from "@kvorum/store";
+import { ValueError } from "@kvorum/base";
+import { compareText, parseInitialCluster as parseUrlsByName, UrlError } from "@kvorum/store";
 import { parseServerUrl, type ServerUrl } from "./server-url.ts";
 
 export {
@@ -17,19 +18,16 @@ export {
 /** Peer URLs by member name, sorted as strings. */
 export type InitialCluster = ReadonlyMap<string, readonly ServerUrl[]>;
 
-/** @throws ValueError for the first invalid URL. */
+/**
+ * Uses the same parser as a restore, and splits each URL into its parts.
+ * @throws ValueError for an invalid URL.
+ */
 export function parseInitialCluster(text: string): InitialCluster {
-  const members = new Map<string, ServerUrl[]>();
-  for (const untrimmed of text.split(",")) {
-    const part = untrimmed.trim();
-    if (part === "") continue;
-    const equals = part.indexOf("=");
-    const name = equals < 0 ? part : part.slice(0, equals);
-    const url = parseServerUrl(equals < 0 ? "" : part.slice(equals + 1));
-    const urls = members.get(name);
-    if (urls === undefined) members.set(name, [url]);
-    else urls.push(url);
+  const split = (urls: readonly string[]) =>
+    urls.map((url) => parseServerUrl(url)).sort((a, b) => compareText(a.text, b.text));
+  try {
+    return new Map([...parseUrlsByName(text)].map(([name, urls]) => [name, split(urls)]));
+  } catch (error) {
+    throw error instanceof UrlError ? new ValueError(error.message) : error;
   }
-  for (const urls of members.values()) urls.sort((a, b) => compareText(a.text, b.text));
-  return members;
 }

@@ -53,12 +53,12 @@ export function parseMemberUrl(text: string): string {
 
 /**
  * Parses the value of --initial-cluster, `name=url,name=url`, in which a name may repeat. Returns
- * each name's URLs in byte order.
+ * each name's URLs in byte order. Ignores whitespace around an entry, as a folded YAML scalar has it.
  * @throws UrlError
  */
 export function parseInitialCluster(text: string): ReadonlyMap<string, readonly string[]> {
   const urlsByName = new Map<string, string[]>();
-  for (const part of text.split(",")) {
+  for (const part of text.split(",").map((entry) => entry.trim())) {
     if (part === "") continue;
     const equals = part.indexOf("=");
     const name = equals < 0 ? part : part.slice(0, equals);
@@ -85,7 +85,7 @@ function splitScheme(url: string): { scheme: string; rest: string } {
     }
   }
   if (url.startsWith(":")) throw parseError("missing protocol scheme");
-  const match = /^([a-zA-Z][a-zA-Z0-9+.-]*):(.*)$/.exec(url);
+  const match = /^([a-zA-Z][a-zA-Z0-9+.-]*):(.*)$/s.exec(url);
   if (match !== null) return { scheme: match[1]!.toLowerCase(), rest: match[2]! };
   const firstSegment = url.split(/[/?#]/, 1)[0]!;
   if (!url.startsWith("/") && firstSegment.includes(":")) {

@@ -35,10 +35,12 @@ export interface NewCluster {
 /** @throws UrlError or RestoreError, with etcd's error message. */
 export async function newCluster(flags: ClusterFlags): Promise<NewCluster> {
   const cluster = parseInitialCluster(flags.initialCluster);
+  // Go etcd keeps the space after a comma as part of the name, so a script may pass it in --name.
+  const localName = flags.name.trimStart();
   const peerUrls = parseMemberUrls(flags.peerUrls).map(splitUrl);
   const rejection = await bootstrapRejection(
     {
-      name: flags.name,
+      name: localName,
       state: "new",
       peerUrls,
       cluster: new Map([...cluster].map(([name, urls]) => [name, urls.map(splitUrl)])),
@@ -61,7 +63,7 @@ export async function newCluster(flags: ClusterFlags): Promise<NewCluster> {
       members.map(({ id }) => id),
       sha1,
     ),
-    memberId: members.find(({ name }) => name === flags.name)!.id,
+    memberId: members.find(({ name }) => name === localName)!.id,
     members,
   };
 }
