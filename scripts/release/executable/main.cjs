@@ -63,8 +63,9 @@ try {
   if (basename(process.execPath) === "node") runScript(args);
   // A member starts its backup processes as `node SCRIPT ROLE`.
   else if (/^\/.*\/dist\/backup-process\.cjs$/.test(args[0] ?? "")) runScript(args);
-  // etcd re-executes itself, as `node SCRIPT ARGUMENTS`, to size its heap.
-  else if (/^\/.*\/bin\/etcd$/.test(args[0] ?? "")) runCommand("etcd", args.slice(1));
+  // A command re-executes itself, as `node SCRIPT ARGUMENTS`, to size its heap or to change its PID.
+  else if (/^\/.*\/bin\/etcd(ctl|utl)?$/.test(args[0] ?? ""))
+    runCommand(basename(args[0]), args.slice(1));
   else runCommand(commandOf(process.argv0) ?? commandOf(process.execPath) ?? "kvorum", args);
 } catch (error) {
   if (!(error instanceof RuntimeError)) throw error;

@@ -5,9 +5,11 @@
  */
 
 import { randomBytes } from "node:crypto";
+import type { Terminal } from "@kvorum/command-kit";
 import { referencedTimers } from "@kvorum/http2";
 import { handBack, Release, wrapExpectedError } from "@kvorum/offline";
-import { NodeFileSystem } from "@kvorum/storage";
+import { dataLayout, NodeFileSystem } from "@kvorum/storage";
+import { avoidPidConflict } from "./pid-conflict.ts";
 
 /**
  * The release whose format the backup uses. Every supported release that has the v2 API accepts
@@ -16,6 +18,7 @@ import { NodeFileSystem } from "@kvorum/storage";
 const RELEASE = "3.4.0";
 
 export interface BackupOptions {
+  readonly terminal: Terminal;
   readonly dataDirectory: string;
   /** If null, the WAL is inside the data directory. */
   readonly walDirectory: string | null;
@@ -30,6 +33,7 @@ export interface BackupOptions {
 /** @throws CommandError with the reason. No backup is left behind in that case. */
 export async function backUp(options: BackupOptions): Promise<void> {
   const newId = (): bigint => randomBytes(8).readBigUInt64BE() | 1n;
+  await avoidPidConflict(options.terminal, dataLayout(options.dataDirectory, null).lmdbFile);
   try {
     await handBack({
       fileSystem: new NodeFileSystem(),

@@ -8,5 +8,12 @@ declare module "fs-native-extensions" {
    * is already held.
    */
   export function tryLock(descriptor: number, options: { shared: boolean }): boolean;
+  /** On Linux, locks only a range of bytes. */
+  export function tryLock(
+    descriptor: number,
+    offset: number,
+    length: number,
+    options: { shared: boolean },
+  ): boolean;
   export function unlock(descriptor: number): void;
 }

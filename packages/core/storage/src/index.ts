@@ -31,6 +31,7 @@ export { LmdbRevisions } from "./backend/lmdb-revisions.ts";
 export { LMDB_FILE } from "./backend/lmdb-store-files.ts";
 export { MemoryBackend } from "./backend/memory-backend.ts";
 export { metaKeys } from "./backend/meta-keys.ts";
+export { isReaderPidTaken } from "./backend/reader-pid.ts";
 export { MAX_KEY_BYTES as MAX_BBOLT_KEY_BYTES } from "./bbolt/page.ts";
 export { BboltReader } from "./bbolt/reader.ts";
 export { validateBbolt } from "./bbolt/validator.ts";

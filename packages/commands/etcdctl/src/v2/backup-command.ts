@@ -28,6 +28,7 @@ export const backup: Run = async ({ options, session }) => {
   const hasV3Keys = options.flag("with-v3");
   try {
     await backUp({
+      terminal,
       hasV3Keys,
       dataDirectory,
       backupDirectory,

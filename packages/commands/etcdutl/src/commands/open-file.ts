@@ -13,6 +13,7 @@ import {
   wrapExpectedError,
 } from "@kvorum/offline";
 import { BBOLT_FILE, type FileSystem, LMDB_FILE, NodeFileSystem } from "@kvorum/storage";
+import { avoidPidConflict } from "../pid-conflict.ts";
 
 /**
  * Returns the path of the database that the command's argument refers to. Runbooks for Go etcd pass
@@ -58,6 +59,7 @@ export async function openToRead(
 ): Promise<LockedFile> {
   const { terminal } = call;
   const { exitCode, timeoutNs } = options;
+  await avoidPidConflict(terminal, path);
   const lock = await lockDatabase({ path, kind: "shared", timeoutNs, terminal }).catch(
     (error: unknown) => {
       throw wrapExpectedError(error);
