@@ -27,6 +27,9 @@ export const RIVAL_UPLOAD_WAIT_MS = 15_000;
 export const RIVAL_UPLOAD_POLL_MS = 1000;
 /** The status, which has a size limit, describes at most this many holes. */
 export const REPORTED_HOLES = 3;
+/** It also describes this many unreadable objects, each with at most this many characters. */
+export const REPORTED_UNREADABLE = 2;
+export const UNREADABLE_CHARACTERS = 300;
 /** `backup list` verifies checksums by default if the archive is within both limits. */
 export const CHECKED_LIST_BYTES = 256 << 20;
 export const CHECKED_LIST_SEGMENTS = 500;

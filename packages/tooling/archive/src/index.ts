@@ -10,6 +10,7 @@ export {
   gapsOf,
   isAheadOf,
   isBehind,
+  isEndKnown,
   isSameCluster,
   isUsable,
   lastConfirmed,
@@ -20,11 +21,13 @@ export {
   type SegmentFile,
   supersedingFull,
   type UsableChain,
+  withoutUnreadable,
 } from "./archive/chains.ts";
 export { describeHole, type Hole, holesAt, holesOf } from "./archive/holes.ts";
 export {
   findRestorePoint,
   namedChain,
+  pointIn,
   type RestorePoint,
   type Target,
 } from "./archive/restore-point.ts";
@@ -55,7 +58,7 @@ export {
   type S3Settings,
 } from "./destination/location.ts";
 export { openDestination } from "./destination/open-destination.ts";
-export { BackupError, type Damage, ObjectError, orObjectError } from "./errors.ts";
+export { BackupError, type Damage, ObjectError, orObjectError, UnreadableError } from "./errors.ts";
 export {
   type Chunks,
   checkRecipients,
@@ -88,7 +91,7 @@ export {
   segmentName,
 } from "./format/names.ts";
 export { anchorOf, hashPassword, redact } from "./format/redaction.ts";
-export { encodeSegment, entriesOf } from "./format/segment.ts";
+export { encodeSegment, entriesOf, segmentBytes } from "./format/segment.ts";
 export { encodeV2File, loadV2File } from "./format/v2-file.ts";
 export { CLOCK_TOLERANCE_MS } from "./limits.ts";
 export { OfflineStore } from "./replay/offline-store.ts";

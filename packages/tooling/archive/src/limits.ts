@@ -9,6 +9,8 @@ export const CHUNK_BYTES = 16 << 20;
 export const SHARED_DISK_STEP_BYTES = 1 << 20;
 /** Number of manifests or segment headers that are fetched concurrently. */
 export const CONCURRENT_READS = 8;
+/** A listing reads at most this many unreadable segments to find the end of a chain or range. */
+export const UNREADABLE_HEADERS = 8;
 /**
  * A directory destination on the member's disk rejects writes if less than this much space is free.
  */

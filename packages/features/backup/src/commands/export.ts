@@ -39,7 +39,7 @@ export const run = defineRun(
         session.print(
           {
             path,
-            chain: point.chain.name,
+            chain: state.full.chain,
             index,
             revision,
             keys: store.keysCount,

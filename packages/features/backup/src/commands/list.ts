@@ -2,6 +2,7 @@ import {
   type Archive,
   type ChainSummary,
   hasArchive,
+  isUsable,
   progressOf,
   summarize,
   withArchive,
@@ -35,6 +36,9 @@ export const run = defineRun(async (session) => {
 async function list(session: Session, archive: Archive) {
   const { flags, terminal } = session;
   const chains = await archive.chains();
+  // Credentials that can list the archive, but cannot read any snapshot, are wrong.
+  const [denied] = chains.flatMap(({ unreadable }) => unreadable);
+  if (denied !== undefined && !chains.some(isUsable)) throw denied.error;
   const isSmall =
     chains.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) <= CHECKED_LIST_BYTES &&
     chains.flatMap(({ segments }) => segments).length <= CHECKED_LIST_SEGMENTS;

@@ -99,7 +99,7 @@ async function withPast(
     }
     return withState(session, archive, point, (state) =>
       body({
-        description: `${describePoint(state)} of chain ${point.chain.name}${time}`,
+        description: `${describePoint(state)} of chain ${state.full.chain}${time}`,
         revision: state.revision,
         read: async (range) =>
           pb.decodeRangeResponse(

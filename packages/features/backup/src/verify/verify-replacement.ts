@@ -38,16 +38,23 @@ async function check(
   const { archive } = context;
   const chain = (await archive.chains()).find(({ name }) => name === full.chain);
   if (chain === undefined || !isUsable(chain))
-    throw new ObjectError(manifestName(full.chain, full.index), "is missing");
+    throw (
+      chain?.unreadable[0]?.error ??
+      new ObjectError(manifestName(full.chain, full.index), "is missing")
+    );
   const next = chain.fulls.find(({ index }) => index > full.index);
   // A new full snapshot can be archived before the segment that leads up to it.
   const logEnd = chain.segments.reduce((end, { last }) => Math.max(end, last), full.index);
   const lastIndex = Math.min(next?.index ?? logEnd, logEnd);
+  const gap = gapsOf(chain).find(({ first, last }) => last > full.index && first <= lastIndex);
+  // The log before an unreadable snapshot may have expired.
+  const denied =
+    gap && chain.unreadable.find(({ kind, first }) => kind === "manifest" && first >= gap.last);
+  if (denied !== undefined) throw denied.error;
 
   const isEncrypted = [full, next ?? full].some(({ recipients }) => recipients.length > 0);
   if (depth === "checksums" || (isEncrypted && archive.identities.length === 0)) {
     await archive.checkFull(full);
-    const gap = gapsOf(chain).find(({ first, last }) => last > full.index && first <= lastIndex);
     if (gap !== undefined) throw new ObjectError(gapName(chain, gap), "is missing");
     for (const { name, first, last } of chain.segments)
       if (last > full.index && first <= lastIndex) await archive.segment(name);

@@ -5,6 +5,7 @@ import {
   CLOCK_TOLERANCE_MS,
   type Damage,
   isAheadOf,
+  isEndKnown,
   isUsable,
   type Manifest,
 } from "@kvorum/archive";
@@ -12,6 +13,7 @@ import { backoff } from "@kvorum/base";
 import { LISTING_CHECK_INTERVALS, MAX_RETRY_MS } from "../limits.ts";
 import { describeProblem } from "../verify/verify.ts";
 import type { Backfill } from "./backfill.ts";
+import { isNeededAfter } from "./chain-audit.ts";
 import type { ChainKeeper } from "./chain-keeper.ts";
 import { anchorOfSnapshot } from "./chain-writer.ts";
 import { type WriterContext, withWorkDirectory } from "./context.ts";
@@ -146,9 +148,14 @@ export class BackgroundWork {
     const chains = await archive.chains();
     archiveClock.observe(chains);
     const applied = await calls.catchUp();
-    const ahead = chains
-      .filter(isUsable)
-      .filter((chain) => isAheadOf(chain, member.clusterId, applied));
+    const ahead = chains.filter((chain) => {
+      if (isUsable(chain) && isAheadOf(chain, member.clusterId, applied)) return true;
+      if (chain.unreadable.length === 0) return false;
+      // Retention must still keep the chain once it is readable again.
+      return isEndKnown(chain)
+        ? chain.end!.revision > applied.revision
+        : chain.lastIndex > applied.index;
+    });
     return ahead.map(({ name }) => name);
   }
 
@@ -175,8 +182,17 @@ export class BackgroundWork {
 
   async #verify(chain: string): Promise<void> {
     const { calls, environment, member, settings } = this.#context;
-    const { depth, problems } = await this.#runReplayJob((job) =>
+    const { depth, problems: found } = await this.#runReplayJob((job) =>
       job.verify(settings, member, chain),
+    );
+    await this.#status.setUnreadable(
+      "verify",
+      found.filter(({ isUnreadable }) => isUnreadable),
+    );
+    const lastFull = this.#chain.writer?.lastFull;
+    const problems = found.filter(
+      ({ object, isUnreadable }) =>
+        !isUnreadable || lastFull?.chain !== chain || isNeededAfter(lastFull, object),
     );
     if (problems[0] !== undefined) {
       await this.#handleDamage(problems);

@@ -7,6 +7,7 @@ import {
   compareAge,
   type Damage,
   damageMarkName,
+  expiredIndex,
   isBehind,
   isUsable,
   lastConfirmed,
@@ -16,10 +17,12 @@ import {
   orObjectError,
   problemsOf,
   type UsableChain,
+  withoutUnreadable,
 } from "@kvorum/archive";
 import { messageOf } from "@kvorum/base";
 import { MissingEntryError } from "@kvorum/storage";
 import { DAMAGE_CHECKS, PARTIAL_LISTING_HEAD_START_MS, SEGMENT_MARKS } from "../limits.ts";
+import { isNeededAfter } from "./chain-audit.ts";
 import { ChainWriter } from "./chain-writer.ts";
 import { ownChains, type WriterContext } from "./context.ts";
 import type { StatusReporter } from "./status-reporter.ts";
@@ -139,8 +142,8 @@ export class ChainKeeper {
   /** Marks corrupt objects, so that listings no longer offer the points that need them. */
   async mark(damage: readonly Damage[]): Promise<void> {
     const { destination } = this.#context.archive;
-    for (const { object, message, isMissing } of damage) {
-      if (!isMissing)
+    for (const { object, message, isMissing, isUnreadable } of damage) {
+      if (!isMissing && !isUnreadable)
         await destination.create(damageMarkName(object), [Buffer.from(`${message}\n`)]);
     }
   }
@@ -149,20 +152,36 @@ export class ChainKeeper {
     this.#context.archiveClock.recorded(full.archiveClockMs);
     if (this.writer?.name === full.chain) this.writer.lastFull = full;
     else if (this.newChain === full.chain) this.#use(ChainWriter.after(this.#context, full));
+    if (this.writer?.name === full.chain) this.writer.audit.addFull(full);
   }
 
-  /** Lists the archive. Returns null if the listing does not match what `writer` has written. */
-  async checkedListing(writer: ChainWriter): Promise<Chain[] | null> {
-    const { end, lastFull, newestObject } = writer;
+  /**
+   * Lists the archive. Returns null if the listing does not match what `writer` has written.
+   * @param probed - the objects that a probe has found missing or unreadable.
+   */
+  async checkedListing(
+    writer: ChainWriter,
+    probed: readonly Damage[] = [],
+  ): Promise<Chain[] | null> {
+    const { end, lastFull, newestObject, audit } = writer;
+    const expected = audit.expectedObjects();
     const chains = await this.#context.archive.chains();
     this.#context.archiveClock.observe(chains);
     const chain = chains.filter(isUsable).find(({ name }) => name === writer.name);
+    await this.#reportUnreadable(chains);
     if (this.writer !== writer) return chains;
+    const manifest = manifestName(writer.name, lastFull.index);
     let damage: string | undefined;
     if (!chain?.fulls.some(({ index }) => index >= lastFull.index)) {
-      damage = `${manifestName(writer.name, lastFull.index)} is missing or corrupt`;
-    } else
-      damage = chain.end.index < end.index ? `${newestObject} is missing` : problemsOf(chain)[0];
+      const denied = chains
+        .flatMap(({ unreadable }) => unreadable)
+        .find(({ error }) => error.object === manifest);
+      damage = denied?.error.message ?? `${manifest} is missing or corrupt`;
+    } else if (chain.end.index < end.index) damage = `${newestObject} is missing`;
+    else {
+      const lost = audit.findLost(chain, expected, this.#expiredIndex(chain));
+      damage = damageOf(chain, probed) ?? (lost && `${lost} is missing`);
+    }
     if (damage !== undefined) {
       this.#failedChecks++;
       await this.#status.fail("damage", damage);
@@ -170,20 +189,41 @@ export class ChainKeeper {
     }
     // Another member may have added a snapshot.
     const newest = chain!.fulls.at(-1)!;
-    if (newest.index > writer.lastFull.index) writer.lastFull = newest;
+    if (newest.index > writer.lastFull.index) {
+      writer.lastFull = newest;
+      audit.addFull(newest);
+    }
+    for (const { object } of probed) audit.dismiss(object);
     this.#use(writer);
     return chains;
   }
 
-  /** Costs one small read, unless the newest object is missing or an earlier check has failed. */
+  /** Another member's retention uses that member's clocks, so either clock is enough here. */
+  #expiredIndex(chain: UsableChain): number {
+    const { archiveClock, environment, settings } = this.#context;
+    const expired = chain.fulls.findLast(
+      ({ archiveClockMs = 0 }) => archiveClock.nowMs - archiveClockMs >= settings.retentionMs,
+    );
+    return Math.max(expired?.index ?? 0, expiredIndex(chain, environment.clock.wallMs()));
+  }
+
+  #reportUnreadable(chains: readonly Chain[]): Promise<void> {
+    const errors = chains.flatMap(({ unreadable }) => unreadable.map(({ error }) => error));
+    return this.#status.setUnreadable("listing", errors);
+  }
+
+  /** Costs one small read and one for each upload, unless a read or an earlier check has failed. */
   async #isIntact(): Promise<boolean> {
-    if (this.writer === null) return true;
-    const { destination } = this.#context.archive;
-    if (this.#failedChecks === 0 && (await destination.read(this.writer.newestObject, 0, 1))) {
-      return true;
-    }
-    // Background work may have closed the chain during the read.
-    return this.writer === null || (await this.checkedListing(this.writer)) !== null;
+    const { writer } = this;
+    if (writer === null) return true;
+    const found = await writer.probe();
+    await this.mark(found);
+    // Background work may have closed the chain during the reads.
+    if (this.writer !== writer || (found.length === 0 && this.#failedChecks === 0)) return true;
+    const corrupt = found.find(({ isMissing, isUnreadable }) => !isMissing && !isUnreadable);
+    if (corrupt === undefined) return (await this.checkedListing(writer, found)) !== null;
+    await this.replaceDamaged(corrupt.message);
+    return false;
   }
 
   #use(writer: ChainWriter | null): void {
@@ -204,6 +244,7 @@ export class ChainKeeper {
       listing.then(resolve, reject);
     });
     if (chains === null) return;
+    await this.#reportUnreadable(chains);
     const chain = this.#newestChain(chains);
     // Catch up after the listing, so that the member's log includes the end of the chain.
     const applied = await calls.catchUp();
@@ -214,8 +255,10 @@ export class ChainKeeper {
       await this.mark([writer.damage]);
       return this.#rejectAtOpen(writer.message);
     }
-    const [damage] = problemsOf(chain);
+    writer.audit.addFull(writer.lastFull);
+    const damage = damageOf(chain) ?? damageOf(chain, await writer.probe());
     if (damage !== undefined) return this.#rejectAtOpen(damage);
+    writer.audit.findLost(chain, [], this.#expiredIndex(chain));
     this.#use(writer);
     await calls.logInfo("resumed the backup chain", {
       chain: writer.name,
@@ -259,4 +302,12 @@ export class ChainKeeper {
       );
     }
   }
+}
+
+/** Returns why a chain cannot be continued. An unreadable object matters only if the newest state needs it. */
+function damageOf(chain: UsableChain, probed: readonly Damage[] = []): string | undefined {
+  const needed = [...chain.unreadable.map(({ error }) => error), ...probed].find(({ object }) =>
+    isNeededAfter(chain.fulls.at(-1)!, object),
+  );
+  return needed?.message ?? problemsOf(withoutUnreadable(chain))[0];
 }

@@ -4,6 +4,7 @@ import {
   type Anchor,
   type Archive,
   anchorOf,
+  type Damage,
   encodeMetadata,
   encodeSegment,
   heartbeatName,
@@ -13,13 +14,16 @@ import {
   parseName,
   redact,
   type SegmentHeader,
+  segmentBytes,
   segmentName,
+  UnreadableError,
   type UsableChain,
 } from "@kvorum/archive";
 import { assertFeature, messageOf } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import { CommittedLogReader, MissingEntryError } from "@kvorum/storage";
 import { HEARTBEAT_INTERVALS, SEGMENT_BYTES } from "../limits.ts";
+import { ChainAudit } from "./chain-audit.ts";
 import type { WriterContext } from "./context.ts";
 import type { Mark } from "./protocol.ts";
 
@@ -30,6 +34,8 @@ const ANCHOR_SEARCH_ENTRIES = 64;
 interface Tail extends Point {
   /** The name of the object that holds the last entry. */
   readonly object: string;
+  /** The size of that object, if it is a segment. */
+  readonly segmentBytes?: number;
   readonly term: number;
   readonly anchor: Anchor | null;
   /** A lower bound on the revision at `index`; `revision` is an upper bound. */
@@ -44,12 +50,15 @@ const tailOfFull = (full: Manifest): Tail => ({
 
 export class ChainWriter {
   readonly name: string;
+  readonly audit: ChainAudit;
   lastFull: Manifest;
   /** The snapshot after the hole that this writer fills. Its segments must not appear newer. */
   successor: Manifest | null = null;
   readonly #context: WriterContext;
   readonly #reader: CommittedLogReader;
   #tail: Tail;
+  /** The tail when a probe last found all objects. */
+  #probedTail: Tail;
   /**
    * Entries that failed to encode, with their marks. They are kept for a retry, because the log
    * reader has already consumed them.
@@ -73,7 +82,7 @@ export class ChainWriter {
   /**
    * Resumes `chain` if its last entry is in this member's log, and returns null otherwise. Matching
    * the cluster ID and the indexes is not enough, because a recreated cluster reuses both.
-   * @throws ObjectError if the chain's last segment is corrupt.
+   * @throws ObjectError if the chain's last segment is corrupt or unreadable.
    */
   static async resume(
     context: WriterContext,
@@ -99,8 +108,11 @@ export class ChainWriter {
   ) {
     this.name = full.chain;
     this.lastFull = full;
+    this.audit = new ChainAudit(context.archive);
+    if (tail.index > full.index) this.audit.addSegment(tail.object, tail.segmentBytes ?? null);
+    else this.audit.addManifest(full);
     this.#context = context;
-    this.#tail = tail;
+    this.#tail = this.#probedTail = tail;
     this.#reader = reader;
     this.#writtenMs = context.environment.clock.monotonicMs();
   }
@@ -116,9 +128,17 @@ export class ChainWriter {
     return this.#tail.index > index ? this.#tail.object : manifestName(this.name, index);
   }
 
-  /** The index of the first log entry that `resume` needs. */
+  /** The first log entry that `resume` needs, even if the objects since the last probe are lost. */
   get neededIndex(): number {
-    return this.#tail.anchor?.index ?? this.#tail.index;
+    return this.#probedTail.anchor?.index ?? this.#probedTail.index;
+  }
+
+  /** Returns the recent objects that are missing, truncated or unreadable. */
+  async probe(): Promise<Damage[]> {
+    const tail = this.#tail;
+    const errors = await this.audit.probe(this.newestObject);
+    if (errors.length === 0) this.#probedTail = tail;
+    return errors.map(({ damage }) => damage);
   }
 
   /**
@@ -136,7 +156,8 @@ export class ChainWriter {
       "a segment extends past the hole that it fills",
     );
     // If the object exists, another writer has archived the same entries.
-    await this.#context.archive.destination.create(name, chunks);
+    const isCreated = await this.#context.archive.destination.create(name, chunks);
+    this.audit.addSegment(name, isCreated ? segmentBytes(header) : null);
     this.#unsent = null;
     this.#tail = tailOfSegment(header);
     this.#context.archiveClock.recorded(header.archiveClockMs);
@@ -250,8 +271,14 @@ function readThrough(
 
 async function tailOf(archive: Archive, { fulls, segments }: UsableChain): Promise<Tail> {
   if (segments.length === 0) return tailOfFull(fulls.at(-1)!);
-  const { name } = segments.reduce((a, b) => (b.last > a.last ? b : a));
-  return tailOfSegment((await archive.segment(name)).header);
+  const { name, last } = segments.reduce((a, b) => (b.last > a.last ? b : a));
+  try {
+    return tailOfSegment((await archive.segment(name)).header);
+  } catch (error) {
+    if (error instanceof UnreadableError && last === fulls.at(-1)!.index)
+      return tailOfFull(fulls.at(-1)!);
+    throw error;
+  }
 }
 
 function tailOfSegment(header: SegmentHeader): Tail {
@@ -260,6 +287,7 @@ function tailOfSegment(header: SegmentHeader): Tail {
   const lowestRevision = marks.at(-1)?.[1] ?? revisions[0];
   return {
     object,
+    segmentBytes: segmentBytes(header),
     index: last,
     term: lastTerm,
     revision: revisions[1],

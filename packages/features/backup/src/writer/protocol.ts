@@ -65,7 +65,7 @@ export interface FullUpload {
 export type UploadResult =
   /** `full` may be a snapshot of the same index that was already there. */
   | { readonly kind: "stored"; readonly full: Manifest }
-  /** The snapshot's name is taken by damaged objects, or by those of an unfinished upload. */
+  /** The snapshot's name is taken by damaged objects, or else by unreadable or incomplete ones. */
   | { readonly kind: "damaged" | "blocked"; readonly reason: string };
 
 export const OPERATIONS = [
@@ -95,6 +95,8 @@ export interface ArchiverStatus {
   readonly activity: "full" | "verify" | "retention" | null;
   /** Describes the newest periods that cannot be restored, and that the writer's log lacks too. */
   readonly holes: readonly string[];
+  /** Describes some objects that the destination denies access to. Absent if there are none. */
+  readonly unreadable?: readonly string[];
   /** The error of each operation whose last attempt failed. `damage` lasts until it is repaired. */
   readonly errors: { readonly [operation in Operation]?: string };
 }

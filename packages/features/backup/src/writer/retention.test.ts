@@ -181,6 +181,45 @@ test("retention keeps the chain of an emptied v2-only cluster, but not one befor
   }
 });
 
+for (const side of ["before", "after"]) {
+  test(`retention still detects a reset once the chain ${side} it is readable again`, async () => {
+    const sketch = everySixHours(1);
+    const before = sketch.chain;
+    Object.assign(sketch, { index: 5, revision: 1 });
+    const after = sketch.startChain();
+    const names = namesOf(sketch);
+    sketch.segment(100, 1);
+    sketch.startChain();
+    for (let i = 0; i < 8; i++) {
+      sketch.segment(1, 6);
+      sketch.full();
+    }
+    const [denied, kept] = side === "before" ? [before, after] : [after, before];
+    for (const name of namesOf(sketch, `${denied}/full`)) sketch.destination.unreadable.add(name);
+    const { removedCount, warnings } = await clean(sketch, 12);
+    assert.ok(removedCount > 0, "the current chain still expires");
+    assert.match(warnings.join(), new RegExp(`^kept chain ${kept}, .* is unreadable: 403$`));
+    sketch.destination.unreadable.clear();
+    await clean(sketch, 12);
+    assert.deepEqual(namesOf(sketch).slice(0, names.length), names);
+  });
+}
+
+test("an unreadable replacement is a warning, and is not damage", async () => {
+  for (const suffix of [".json", ".db.gz"]) {
+    const sketch = everySixHours(4);
+    await clean(sketch, 12, 3);
+    sketch.destination.unreadable.add(
+      namesOf(sketch)
+        .filter((name) => name.endsWith(suffix))
+        .at(-3)!,
+    );
+    const { removedCount, damage, warnings } = await clean(sketch, 12);
+    assert.deepEqual([removedCount, damage], [0, []]);
+    assert.match(warnings.join(), /is unreadable/);
+  }
+});
+
 test("a rejected deletion is a warning", async () => {
   const sketch = everySixHours(2);
   sketch.destination.remove = () => Promise.reject(new Error("object is locked"));

@@ -6,6 +6,7 @@
 import {
   type Archive,
   type Chain,
+  CLOCK_TOLERANCE_MS,
   chainStartMs,
   clusterOf,
   compareAge,
@@ -91,7 +92,9 @@ export function planRetention(
   // A writer that was killed during its first full snapshot leaves a chain that contains only stray
   // files.
   const base = own.flatMap(({ fulls }) => fulls).findLast(isExpired);
-  for (const chain of allChains.filter(({ end }) => end === null)) {
+  for (const chain of allChains.filter(
+    ({ end, unreadable }) => end === null && unreadable.length === 0,
+  )) {
     if (base === undefined || chainStartMs(chain.name) + DAY_MS > base.timeMs) continue;
     removals.push({ chain, replacement: base, fulls: [], segments: [], strays: chain.strays });
   }
@@ -99,6 +102,30 @@ export function planRetention(
   return removals.filter(
     ({ fulls, segments, strays }) => fulls.length + segments.length + strays.length > 0,
   );
+}
+
+/**
+ * Describes an unreadable manifest that could forbid the removal. Each manifest of a chain records
+ * whether that chain followed a reset, so only a chain without any readable manifest is in doubt.
+ */
+function undecidedProtection(
+  { chain, fulls }: Removal,
+  chains: readonly Chain[],
+): string | undefined {
+  if (!isUsable(chain)) return undefined;
+  for (const other of chains) {
+    const manifest = other.unreadable.find(({ kind }) => kind === "manifest");
+    if (manifest === undefined || other.fulls.length > 0) continue;
+    const mayFollowReset =
+      other.end === null
+        ? chainStartMs(other.name) >= chain.end.timeMs - 2 * CLOCK_TOLERANCE_MS
+        : compareAge(other.end, chain.end) >= 0;
+    const isLastWitness =
+      fulls.length === chain.fulls.length &&
+      (chain.fulls[0].chainsAhead?.includes(other.name) ?? true);
+    if (mayFollowReset || isLastWitness) return manifest.error.message;
+  }
+  return undefined;
 }
 
 /** Checks a plan before anything is removed. The conditions hold even for a corrupt archive. */
@@ -153,11 +180,23 @@ export async function applyRetention(
   const warnings: string[] = [];
   const damage = new Set<Damage>();
   const verifications = new Map<Manifest, Promise<Damage | null>>();
-  for (const removal of planRetention(await archive.chains(), policy, now)) {
+  const chains = await archive.chains();
+  for (const removal of planRetention(chains, policy, now)) {
+    const obstacle = undecidedProtection(removal, chains);
+    if (obstacle !== undefined) {
+      warnings.push(
+        `kept chain ${removal.chain.name}, because it may be protected and ${obstacle}`,
+      );
+      continue;
+    }
     const { replacement } = removal;
     if (!verifications.has(replacement)) verifications.set(replacement, verify(replacement));
     try {
       const found = await verifications.get(replacement)!;
+      if (found?.isUnreadable) {
+        warnings.push(`kept expired backups, because ${found.message}`);
+        continue;
+      }
       if (found !== null) {
         damage.add(found);
         continue;

@@ -2,6 +2,7 @@
 
 import { summarizeFull, summarizePoint } from "@kvorum/archive";
 import { messageOf } from "@kvorum/base";
+import { REPORTED_UNREADABLE, UNREADABLE_CHARACTERS } from "../limits.ts";
 import type { Backfill } from "./backfill.ts";
 import type { ChainWriter } from "./chain-writer.ts";
 import type { ArchiverStatus, MemberCalls, Operation } from "./protocol.ts";
@@ -20,6 +21,7 @@ export class StatusReporter {
   readonly #currentWriter: () => ChainWriter | null;
   readonly #backfill: Backfill;
   readonly #errors = new Map<Operation, Failure>();
+  readonly #unreadable = new Map<Operation, readonly string[]>();
 
   constructor(
     calls: Remote<MemberCalls>,
@@ -46,6 +48,15 @@ export class StatusReporter {
     this.#errors.delete(operation);
   }
 
+  /** Reports the objects that an operation could not read, without failing it. */
+  async setUnreadable(operation: Operation, found: readonly { message: string }[]): Promise<void> {
+    const known = [...this.#unreadable.values()].flat();
+    const messages = found.slice(-REPORTED_UNREADABLE).map(({ message }) => message);
+    this.#unreadable.set(operation, messages);
+    for (const error of messages.filter((message) => !known.includes(message)))
+      await this.#calls.logInfo("the archive has an unreadable object", { error });
+  }
+
   /** Runs `work`, and publishes whether it failed. */
   async record<Result>(operation: Operation, work: () => Promise<Result>): Promise<Result> {
     let result: Result;
@@ -64,16 +75,21 @@ export class StatusReporter {
     this.lastVerified = null;
     this.#backfill.holes = [];
     this.#errors.clear();
+    this.#unreadable.clear();
     return this.publish();
   }
 
   publish(): Promise<void> {
     const writer = this.#currentWriter();
+    const unreadable = [...new Set([...this.#unreadable.values()].flat())]
+      .slice(-REPORTED_UNREADABLE)
+      .map((message) => message.slice(0, UNREADABLE_CHARACTERS));
     return this.#calls.setStatus({
       chain: writer?.name ?? null,
       archived: writer && summarizePoint(writer.end),
       neededIndex: writer && this.#backfill.isSettled(writer) ? writer.neededIndex : null,
       holes: this.#backfill.holes,
+      ...(unreadable.length > 0 && { unreadable }),
       lastFull: writer && summarizeFull(writer.lastFull),
       lastVerified: this.lastVerified,
       activity: this.activity,

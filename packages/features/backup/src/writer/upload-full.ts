@@ -63,9 +63,13 @@ async function findExisting(
 ): Promise<UploadResult | null> {
   const full = await orObjectError(archive.manifest(chain, index));
   if (full === null) return null;
-  if (full instanceof ObjectError) return { kind: "damaged", reason: full.message };
+  const unusable = ({ damage, message }: ObjectError): UploadResult => ({
+    kind: damage.isUnreadable ? "blocked" : "damaged",
+    reason: message,
+  });
+  if (full instanceof ObjectError) return unusable(full);
   const error = await orObjectError(archive.checkFull(full));
-  return error ? { kind: "damaged", reason: error.message } : { kind: "stored", full };
+  return error ? unusable(error) : { kind: "stored", full };
 }
 
 /** Returns null if the object exists with other contents. */

@@ -41,9 +41,11 @@ export async function compareArchive(
     const { chain } = await withArchive(
       session,
       async (archive) => {
-        const chains = (await archive.chains())
-          .filter(isUsable)
-          .filter((one) => clusterId === null || clusterOf(one) === clusterId);
+        const chains = (await archive.chains()).filter((one) =>
+          isUsable(one)
+            ? clusterId === null || clusterOf(one) === clusterId
+            : one.unreadable.length > 0,
+        );
         return findRestorePoint(archive, chains, { kind: "latest" }, "");
       },
       { decrypts: false },

@@ -15,6 +15,7 @@ import {
   namedChain,
   ObjectError,
   orObjectError,
+  pointIn,
   type RestorePoint,
   restorableRanges,
   type UsableChain,
@@ -73,7 +74,10 @@ async function sourcesIn(session: Session, archive: Archive, { identity, log }: 
       session.note(`Warning: ${problem}, and was not considered`);
       continue;
     }
-    const point = await findRestorePoint(archive, chains, { kind: "index", value: index }, name);
+    const found = pointIn(archive, candidates, chain, { kind: "index", value: index });
+    // The replay opens the archive again, so the copies are proved while it is still open.
+    const copies = await found.findCopies();
+    const point = { ...found, findCopies: async () => copies };
     const reach = log.reach({ index, term: await termAt(archive, chain, index) });
     const unproved = `Backup chain ${name} reaches index ${reach.index}, but shares no entry with the readable log, so it may be from before a restore or from another cluster with this ID.`;
     sources.push({
@@ -92,6 +96,12 @@ async function sourcesIn(session: Session, archive: Archive, { identity, log }: 
         withStore(session, point, (file) => copyStore(session, file, directory)),
     });
   }
+  // An unreadable object must not silently select an older state.
+  const reached = Math.max(0, ...sources.map(({ reach }) => reach.index));
+  const denied = (selected === "" ? chains : candidates)
+    .flatMap(({ unreadable }) => unreadable)
+    .find(({ last }) => last > reached);
+  if (denied !== undefined) throw denied.error;
   return sources;
 }
 

@@ -32,6 +32,8 @@ export class FaultyObjectStore {
   objects = new Map<string, Buffer>();
   /** Called before a client removes an existing object. */
   onRemove: (name: string) => void = () => {};
+  /** Called before a new object is stored. */
+  onCreate: (name: string) => void = () => {};
   readonly #world: FaultWorld;
   readonly #faults = new Set<Fault>();
   readonly #unlistedUntilMs = new Map<string, number>();
@@ -80,8 +82,20 @@ export class FaultyObjectStore {
   corrupt(name: string): void {
     this.#world.note(`store: corrupted ${name}`);
     const bytes = Buffer.from(this.objects.get(name)!);
-    bytes[this.#world.random.below(bytes.length)]! ^= 1;
+    if (bytes.length > 0) bytes[this.#world.random.below(bytes.length)]! ^= 1;
     this.objects.set(name, bytes);
+  }
+
+  /** Removes at least two bytes from the end of an object, and often all of them. */
+  truncate(name: string): void {
+    const bytes = this.objects.get(name)!;
+    const { random } = this.#world;
+    const length = Math.max(
+      0,
+      random.pick([0, bytes.length - 2, random.below(bytes.length + 1) - 2]),
+    );
+    this.#world.note(`store: truncated ${name} to ${length} bytes`);
+    this.objects.set(name, bytes.subarray(0, length));
   }
 
   /** A request that is in flight when `process` is killed still takes effect. */
@@ -144,6 +158,7 @@ export class FaultyObjectStore {
 
   #create(process: SimulatedProcess, name: string, bytes: Buffer): boolean {
     if (this.objects.has(name)) return false;
+    this.onCreate(name);
     this.#world.note(`${process.name}: created ${name}`);
     this.objects.set(name, bytes);
     if (this.#faults.has("lagging listing")) {

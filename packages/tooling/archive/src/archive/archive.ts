@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { chunksOf, type Destination, type ListedObject } from "../destination/destination.ts";
-import { ObjectError, orObjectError } from "../errors.ts";
+import { ObjectError, orObjectError, UnreadableError } from "../errors.ts";
 import {
   checkStored,
   decodeMetadata,
@@ -19,14 +19,19 @@ import {
   type ParsedName,
   parseName,
 } from "../format/names.ts";
-import { checkSegment, decodeSegmentHeader, type Segment } from "../format/segment.ts";
-import { CONCURRENT_READS, HEADER_BYTES } from "../limits.ts";
+import {
+  checkSegment,
+  decodeSegmentHeader,
+  type Segment,
+  segmentBytes,
+} from "../format/segment.ts";
+import { CONCURRENT_READS, HEADER_BYTES, UNREADABLE_HEADERS } from "../limits.ts";
 import { listChainTail } from "./chain-tail.ts";
-import type { Chain, SegmentFile } from "./chains.ts";
+import type { Chain, SegmentFile, Unreadable } from "./chains.ts";
 
 type Listed = ParsedName & { readonly name: string; readonly sizeBytes: number };
 
-/** Methods reject with an ObjectError if an object is missing or corrupt. */
+/** Methods reject with an ObjectError if an object is missing, corrupt or unreadable. */
 export class Archive {
   readonly destination: Destination;
   /** The age private keys. */
@@ -95,11 +100,20 @@ export class Archive {
           ]
         : [],
     );
-    const heartbeat = await this.#newestHeartbeat(objects);
-    const damage = listedDamage(objects, fulls);
-    let end = await this.#endOf(fulls.at(-1), segments, damage);
+    const newest = await orObjectError(this.#newestHeartbeat(objects));
+    // No restore needs a heartbeat, and the writer soon replaces it.
+    const heartbeat = newest instanceof ObjectError ? null : newest;
+    const errors = listedDamage(objects, fulls);
+    let known = await this.#lastKnownPoint(fulls.at(-1), segments, errors);
     // A heartbeat past the last segment proves that segments have been lost.
-    if (end !== null && heartbeat !== null && heartbeat.index > end.index) end = heartbeat;
+    if (known !== null && heartbeat !== null && heartbeat.index > known.index) known = heartbeat;
+    const denied = [...problems, ...errors, newest].filter((one) => one instanceof UnreadableError);
+    // Corrupt segments and unreadable objects are still part of the chain, so that a restore
+    // reports them instead of selecting an older state.
+    const lastIndex = denied.reduce(
+      (last, { object }) => Math.max(last, parseName(object)!.index),
+      Math.max(known?.index ?? 0, segments.at(-1)?.last ?? 0),
+    );
     const strays = objects.filter(({ kind, index }) =>
       kind === "full-data"
         ? !fulls.some((full) => full.index === index)
@@ -107,44 +121,46 @@ export class Archive {
     );
     const sizeBytes = objects.reduce((sum, object) => sum + object.sizeBytes, 0);
     segments.sort((a, b) => a.first - b.first || b.last - a.last);
-    return { name, fulls, segments, strays, problems, damage, end, heartbeat, sizeBytes };
+    return {
+      name,
+      fulls,
+      segments,
+      strays,
+      problems,
+      damage: errors.map(({ damage }) => damage),
+      unreadable: denied.map((error) => unreadableOf(error, fulls, lastIndex)),
+      lastIndex,
+      end: known && { ...known, index: lastIndex },
+      knownIndex: known?.index ?? 0,
+      heartbeat,
+      sizeBytes,
+    };
   }
 
   async #newestHeartbeat(objects: readonly Listed[]): Promise<Heartbeat | null> {
     const names = objects.filter(({ kind }) => kind === "heartbeat").map(({ name }) => name);
     const name = names.sort().at(-1);
     const bytes = name && (await this.destination.read(name, 0, HEADER_BYTES));
-    try {
-      return bytes ? decodeMetadata<Heartbeat>(name, bytes) : null;
-    } catch (error) {
-      // No restore needs a heartbeat, and the writer soon replaces it.
-      if (error instanceof ObjectError) return null;
-      throw error;
-    }
+    return bytes ? decodeMetadata<Heartbeat>(name, bytes) : null;
   }
 
   /**
    * @param segments - sorted by last index.
-   * @param damage - receives the errors of unreadable headers.
+   * @param damage - receives the errors of the segments that were read.
    */
-  async #endOf(
+  async #lastKnownPoint(
     full: Manifest | undefined,
     segments: SegmentFile[],
     damage: ObjectError[],
   ): Promise<Point | null> {
-    const index = Math.max(full?.index ?? 0, segments.at(-1)?.last ?? 0);
-    for (const segment of segments.toReversed()) {
-      if (segment.last <= (full?.index ?? 0)) break;
-      const header = await orObjectError(this.header(segment.name));
-      // A corrupt segment still counts as part of the chain, so that a restore reports the
-      // corruption.
-      if (header instanceof ObjectError) {
-        if (!damage.some(({ object }) => object === header.object)) damage.push(header);
-        continue;
-      }
+    // Each run of consecutive segments ends a restorable range, so its end is checked too.
+    let header: SegmentHeader | null = null;
+    for (const run of runsOf(segments, damage))
+      header = (await this.#lastHeader(run, full?.index ?? 0, damage)) ?? header;
+    if (header !== null && header.last > (full?.index ?? 0)) {
       const { revisions, timeMs, marks, archiveClockMs } = header;
       return {
-        index,
+        index: header.last,
         revision: revisions[1],
         timeMs,
         clockEpoch: marks.at(-1)?.[3],
@@ -152,8 +168,34 @@ export class Archive {
       };
     }
     if (full === undefined) return null;
-    const { revision, timeMs, clockEpoch, archiveClockMs } = full;
+    const { index, revision, timeMs, clockEpoch, archiveClockMs } = full;
     return { index, revision, timeMs, clockEpoch, archiveClockMs };
+  }
+
+  /** Returns the last header that can be read, and adds the errors after it to `damage`. */
+  async #lastHeader(
+    segments: readonly SegmentFile[],
+    fullIndex: number,
+    damage: ObjectError[],
+  ): Promise<SegmentHeader | null> {
+    const report = (error: ObjectError): void => {
+      if (!damage.some(({ object }) => object === error.object)) damage.push(error);
+    };
+    let unreadableCount = 0;
+    for (const { name, last, sizeBytes } of segments.toReversed()) {
+      const header = await orObjectError(this.header(name));
+      if (header instanceof ObjectError) {
+        // Retention may have removed a segment before the newest snapshot since the listing.
+        if (header.damage.isMissing && last <= fullIndex) break;
+        report(header);
+        if (header instanceof UnreadableError && ++unreadableCount === UNREADABLE_HEADERS) break;
+        continue;
+      }
+      const missing = segmentBytes(header) - sizeBytes;
+      if (missing > 0) report(new ObjectError(name, `is truncated: ${missing} bytes are missing`));
+      return header;
+    }
+    return null;
   }
 
   /** Returns null if the manifest does not exist. */
@@ -205,7 +247,32 @@ export class Archive {
   }
 }
 
-/** Returns the damage that a listing shows: incomplete snapshots, and objects that are marked. */
+/** Splits segments, which are sorted by last index, before each gap and each damaged segment. */
+function runsOf(segments: readonly SegmentFile[], damage: readonly ObjectError[]): SegmentFile[][] {
+  const damaged = new Set(damage.map(({ object }) => object));
+  const runs: SegmentFile[][] = [];
+  for (const [i, segment] of segments.entries()) {
+    if (i === 0 || segment.first > segments[i - 1]!.last + 1 || damaged.has(segment.name))
+      runs.push([]);
+    runs.at(-1)!.push(segment);
+  }
+  return runs;
+}
+
+function unreadableOf(
+  error: UnreadableError,
+  fulls: readonly Manifest[],
+  lastIndex: number,
+): Unreadable {
+  const parsed = parseName(error.object)!;
+  const { kind, index } = parsed;
+  if (parsed.kind === "segment") return { error, kind, first: parsed.first, last: index };
+  if (kind === "heartbeat") return { error, kind, first: index, last: index };
+  const next = fulls.find((full) => full.index > index);
+  return { error, kind, first: index, last: next?.index ?? lastIndex };
+}
+
+/** Returns the damage that a listing shows: incomplete snapshots, empty segments and marked objects. */
 function listedDamage(objects: readonly Listed[], fulls: readonly Manifest[]): ObjectError[] {
   const sizes = new Map(objects.map(({ name, sizeBytes }) => [name, sizeBytes]));
   const damage: ObjectError[] = [];
@@ -217,6 +284,8 @@ function listedDamage(objects: readonly Listed[], fulls: readonly Manifest[]): O
     }
   }
   for (const listed of objects) {
+    if (listed.kind === "segment" && listed.sizeBytes === 0)
+      damage.push(new ObjectError(listed.name, "is corrupt: it is empty"));
     if (listed.kind !== "damage-mark" || !sizes.has(listed.object)) continue;
     damage.push(new ObjectError(listed.object, "failed verification"));
   }

@@ -1,14 +1,28 @@
 /** The contents of an archive, and how its chains relate to each other. */
 
-import { BackupError, type Damage, type ObjectError } from "../errors.ts";
+import { BackupError, type Damage, type ObjectError, type UnreadableError } from "../errors.ts";
 import { describePoint, type Heartbeat, type Manifest, type Point } from "../format/metadata.ts";
-import { fullDataName, manifestName, segmentName } from "../format/names.ts";
+import { fullDataName, manifestName, type ParsedName, segmentName } from "../format/names.ts";
 
 export interface SegmentFile {
   readonly name: string;
   readonly first: number;
   readonly last: number;
   readonly sizeBytes: number;
+}
+
+/** Metadata that a listing was denied, and the inclusive range of indexes that depend on it. */
+export interface Unreadable {
+  readonly error: UnreadableError;
+  readonly kind: ParsedName["kind"];
+  readonly first: number;
+  readonly last: number;
+}
+
+/** The position at which a replay stops. */
+export interface Stop {
+  readonly kind: "revision" | "index";
+  readonly value: number;
 }
 
 /** The full snapshots and log segments that belong to one continuous history of a cluster. */
@@ -25,10 +39,16 @@ export interface Chain {
   readonly strays: readonly { readonly name: string; readonly index: number }[];
   /** The manifests that could not be read. */
   readonly problems: readonly ObjectError[];
-  /** The other objects that are known to be missing or corrupt. */
-  readonly damage: readonly Pick<Damage, "object" | "message">[];
+  /** The other objects that are known to be missing, corrupt or unreadable. */
+  readonly damage: readonly Damage[];
+  /** Starts with the manifests, sorted by index. */
+  readonly unreadable: readonly Unreadable[];
+  /** The index of the chain's end. The names show it even if `end` is null. */
+  readonly lastIndex: number;
   /** The newest state in the chain, or null if none of the chain's metadata is readable. */
   readonly end: Point | null;
+  /** The index that the revision and the times of `end` belong to. Later metadata is unavailable. */
+  readonly knownIndex: number;
   readonly heartbeat: Heartbeat | null;
   readonly sizeBytes: number;
 }
@@ -48,6 +68,8 @@ export interface Gap {
 export function isUsable(chain: Chain): chain is UsableChain {
   return chain.fulls.length > 0 && chain.end !== null;
 }
+
+export const isEndKnown = ({ end, knownIndex }: Chain): boolean => knownIndex === end?.index;
 
 export const clusterOf = (chain: UsableChain): string => chain.fulls[0].clusterId;
 
@@ -94,6 +116,8 @@ export function resetAfter(
 ): UsableChain | undefined {
   return chains.find((other) => {
     const { chainStart: start, chainsAhead } = other.fulls[0];
+    // A writer that could not read `chain` has not continued its archive clock.
+    if (chainsAhead?.includes(chain.name) && start.timeMs > chain.end.timeMs) return true;
     if (other === chain || compareAge(start, chain.end) < 0) return false;
     return chainsAhead?.includes(chain.name) ?? isAheadOf(chain, clusterOf(other), start);
   });
@@ -122,6 +146,23 @@ export function sharesLog(a: UsableChain, b: UsableChain): boolean {
     !wasReplaced(a, [b]) &&
     !wasReplaced(b, [a])
   );
+}
+
+/** Like `sharesLog`, but also true if the metadata that could rule it out is unavailable. */
+export function mayShareLog(chain: Chain, other: UsableChain): boolean {
+  if (!isUsable(chain))
+    return !isEndKnown(chain) || compareAge(chain.end!, other.fulls[0].chainStart) >= 0;
+  if (isEndKnown(chain) && isEndKnown(other)) return sharesLog(chain, other);
+  return clusterOf(chain) === clusterOf(other);
+}
+
+/** Sorts the chain that reaches furthest first. It uses only names, so all hosts agree. */
+export const byReach = (a: Chain, b: Chain): number =>
+  b.lastIndex - a.lastIndex || (a.name < b.name ? -1 : 1);
+
+/** The first snapshot's time, unless a wrong clock has put it after later objects. */
+export function startMsOf(chain: UsableChain): number {
+  return Math.min(...[...chain.fulls, lastConfirmed(chain)].map(({ timeMs }) => timeMs));
 }
 
 /** Whether `other` holds later entries of the same log, regardless of which was written last. */
@@ -176,9 +217,21 @@ export function gapName(chain: Chain, { first, last }: Gap): string {
 }
 
 /** Returns the highest index up to which retention may have removed objects. */
-export function expiredIndex({ fulls }: Chain, nowMs: number): number {
+export function expiredIndex({ fulls, unreadable }: Chain, nowMs: number): number {
   const windowMs = Math.min(...fulls.map(({ retentionMs }) => retentionMs));
-  return fulls.findLast(({ timeMs }) => timeMs <= nowMs - windowMs)?.index ?? 0;
+  return Math.max(
+    fulls.findLast(({ timeMs }) => timeMs <= nowMs - windowMs)?.index ?? 0,
+    unreadable.findLast(({ kind }) => kind === "manifest")?.first ?? 0,
+  );
+}
+
+/** Returns the chain with only the problems that every host has. */
+export function withoutUnreadable(chain: Chain): Chain {
+  return {
+    ...chain,
+    problems: chain.problems.filter(({ damage }) => !damage.isUnreadable),
+    damage: chain.damage.filter(({ isUnreadable }) => !isUnreadable),
+  };
 }
 
 /** Returns the chain without the snapshots and segments that are known to be damaged. */
@@ -219,9 +272,13 @@ export function problemsOf(chain: Chain): string[] {
 }
 
 /** The error for a restore that cannot get past `point`. */
-export function unreachable(reason: string, point: Pick<Point, "index" | "revision">): BackupError {
+export function unreachable(
+  reason: string,
+  point: Pick<Point, "index" | "revision">,
+  chainName = "",
+): BackupError {
   return new BackupError(
-    `${reason}; the last restorable point before it is ${describePoint(point)}: use --index ${point.index}`,
+    `${reason}; the last restorable point before it is ${describePoint(point)}: use --index ${point.index}${chainName && ` --chain ${chainName}`}`,
   );
 }
 

@@ -77,7 +77,7 @@ test("a shorter chain that has diverged is not a copy", async () => {
 for (const options of [{ isCorrupt: true }, { hasOwnClusters: true }]) {
   test(`equal entries prove nothing with ${JSON.stringify(options)}`, async () => {
     await assert.rejects(
-      select(["abc", "abc"], { kind: "index", value: 7 }, options),
+      select(["ab", "abc"], { kind: "index", value: 7 }, options),
       /2 chains match/,
     );
   });

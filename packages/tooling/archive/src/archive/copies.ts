@@ -1,63 +1,163 @@
-/** Recognizes chains that are copies of one history, as members write them to a shared directory. */
+/**
+ * Proves that chains are copies of one history, as members write them to a shared directory. Cluster
+ * IDs, indexes and terms prove nothing, because a re-created cluster repeats them. Only the hash of
+ * an entry does.
+ */
 
-import { ObjectError } from "../errors.ts";
-import { MissingIdentityError } from "../format/encryption.ts";
+import { type BackupError, isDenied, ObjectError } from "../errors.ts";
 import type { Anchor } from "../format/metadata.ts";
 import { anchorOf } from "../format/redaction.ts";
 import { entriesOf } from "../format/segment.ts";
 import type { Archive } from "./archive.ts";
-import { problemsOf, sharesLog, type UsableChain } from "./chains.ts";
+import { type Chain, clusterOf, isUsable, type Stop, withoutUnreadable } from "./chains.ts";
 
-/**
- * Returns the chain that reaches furthest, if it provably contains the last write of each other
- * chain. The result depends only on the archive, so all hosts select the same chain.
- */
-export async function furthestCopy(
-  archive: Archive,
-  chains: readonly UsableChain[],
-): Promise<UsableChain | undefined> {
-  const [furthest, ...others] = chains.toSorted(
-    (a, b) =>
-      b.end.index - a.end.index ||
-      problemsOf(a).length - problemsOf(b).length ||
-      (a.name < b.name ? -1 : 1),
-  );
-  if (furthest === undefined) return undefined;
-  try {
-    for (const other of others) {
-      // Cluster IDs and indexes prove nothing, because a re-created cluster repeats both.
-      const anchor = sharesLog(furthest, other) ? await lastAnchor(archive, other) : null;
-      if (anchor === null || !(await contains(archive, furthest, anchor))) return undefined;
-    }
-  } catch (error) {
-    // The proof is in an object that is corrupt or cannot be decrypted.
-    if (error instanceof ObjectError || error instanceof MissingIdentityError) return undefined;
-    throw error;
+/** An error means that the proof is in an object that this host cannot read or decrypt. */
+export type Proof = "same" | "different" | "unknown" | BackupError;
+
+/** A set of chains that provably hold one history. */
+export class Copies {
+  readonly #archive: Archive;
+  readonly #stop: Stop;
+  readonly #proven: Chain[] = [];
+  #denial: BackupError | null = null;
+
+  /** @param stop - if the ends of two chains cannot be compared, they must agree up to here. */
+  constructor(archive: Archive, stop: Stop) {
+    this.#archive = archive;
+    this.#stop = stop;
   }
-  return furthest;
+
+  /** Adds the chains, and stops at the first one that is not a proven copy. */
+  async add(...chains: readonly Chain[]): Promise<Proof> {
+    for (const chain of chains.toSorted((a, b) => survivingEnd(b) - survivingEnd(a))) {
+      if (this.#proven.includes(chain)) continue;
+      const proof = this.#proven.length === 0 ? "same" : await this.#prove(chain);
+      if (proof !== "same") return proof;
+      this.#proven.push(chain);
+    }
+    return "same";
+  }
+
+  async #prove(chain: Chain): Promise<Proof> {
+    this.#denial = null;
+    const end = Math.min(survivingEnd(chain), Math.max(...this.#proven.map(survivingEnd)));
+    // Two histories can both contain a shorter chain, so that chain cannot link them.
+    for (const other of this.#proven.filter((one) => survivingEnd(one) >= end)) {
+      const isSame = await this.#compare(chain, other, end);
+      if (isSame !== null) return isSame ? "same" : "different";
+    }
+    return this.#denial ?? "unknown";
+  }
+
+  /** Compares two chains at the last position at which that is possible. Null if there is none. */
+  async #compare(a: Chain, b: Chain, end: number): Promise<boolean | null> {
+    if (isUsable(a) && isUsable(b) && clusterOf(a) !== clusterOf(b)) return false;
+    const last = Math.min(a.lastIndex, b.lastIndex);
+    const first = Math.min(end, Math.max(firstIndexOf(a), firstIndexOf(b)));
+    const positions = [...positionsOf(a), ...positionsOf(b)]
+      .filter(({ index }) => first <= index && index <= last)
+      .sort((x, y) => y.index - x.index);
+    for (const position of positions) {
+      if (position.index < end) {
+        const value = await this.#valueAt(position);
+        if (value === null) continue;
+        if (value < this.#stop.value) break;
+      }
+      const isSame = await this.#compareAt(a, b, position.index);
+      if (isSame !== null) return isSame;
+    }
+    return null;
+  }
+
+  /** Returns the position's index, or a lower bound on its revision. */
+  async #valueAt(position: Position): Promise<number | null> {
+    if (this.#stop.kind === "index") return position.index;
+    if ("revision" in position) return position.revision;
+    const header = await this.#orNull(this.#archive.header(position.segment));
+    return header && (header.marks.at(-1)?.[1] ?? header.revisions[0]);
+  }
+
+  async #compareAt(a: Chain, b: Chain, index: number): Promise<boolean | null> {
+    // The anchors in the metadata need no private key.
+    const stored = [await this.#storedAnchor(a, index), await this.#storedAnchor(b, index)];
+    if (stored[0] && stored[1]) return stored[0].sha256 === stored[1].sha256;
+    const x = await this.#lastWrite(a, index);
+    const y = x && (await this.#lastWrite(b, index));
+    if (x === null || y === null) return null;
+    if (x.index === y.index) return x.sha256 === y.sha256;
+    return (x.index > y.index ? x : y).mayBeLogin ? null : false;
+  }
+
+  /** Returns the anchor of the log up to `index`, if the chain's metadata records it. */
+  async #storedAnchor(chain: Chain, index: number): Promise<Anchor | null> {
+    const full = chain.fulls.find((one) => one.index >= index);
+    if (full?.anchor && full.anchor.index <= index) return full.anchor;
+    for (const { name } of segmentsAt(chain, index)) {
+      const header = await this.#orNull(this.#archive.header(name));
+      if (header?.anchor && header.anchor.index <= index) return header.anchor;
+    }
+    return null;
+  }
+
+  /**
+   * Returns the anchor of the last entry up to `index` that survives redaction. If the entries are
+   * unavailable, returns the stored anchor, which may identify a login that other chains omit.
+   */
+  async #lastWrite(
+    chain: Chain,
+    index: number,
+  ): Promise<(Anchor & { mayBeLogin: boolean }) | null> {
+    let end = index;
+    for (const { name, first, last } of chain.segments.toReversed()) {
+      if (first > end || last < end) continue;
+      const segment = await this.#orNull(this.#archive.segment(name));
+      const entries = segment && (await this.#orNull(entriesOf(segment, this.#archive.identities)));
+      if (entries === null) continue;
+      const entry = entries.findLast((one) => one.index <= end && one.data !== null);
+      if (entry !== undefined) {
+        const { index: Index, term: Term, type: Type, data: Data } = entry;
+        return { ...anchorOf([{ Index, Term, Type, Data }])!, mayBeLogin: false };
+      }
+      end = first - 1;
+    }
+    const anchor = await this.#storedAnchor(chain, end);
+    return anchor && { ...anchor, mayBeLogin: true };
+  }
+
+  async #orNull<Result>(read: Promise<Result>): Promise<Result | null> {
+    try {
+      return await read;
+    } catch (error) {
+      if (isDenied(error)) this.#denial ??= error;
+      else if (!(error instanceof ObjectError)) throw error;
+      return null;
+    }
+  }
 }
 
-async function lastAnchor(
-  archive: Archive,
-  { fulls, segments, end }: UsableChain,
-): Promise<Anchor | null> {
-  const segment = segments.find(({ last }) => last === end.index);
-  if (segment !== undefined) return (await archive.header(segment.name)).anchor;
-  return fulls.find(({ index }) => index === end.index)?.anchor ?? null;
-}
+/** The last index of a full snapshot or of a segment. */
+type Position = { readonly index: number } & (
+  | { readonly revision: number }
+  | { readonly segment: string }
+);
 
-async function contains(
-  archive: Archive,
-  chain: UsableChain,
-  { index, sha256 }: Anchor,
-): Promise<boolean> {
-  const isEqual = (anchor: Anchor | null) => anchor?.index === index && anchor.sha256 === sha256;
-  if (chain.fulls.some(({ anchor }) => isEqual(anchor))) return true;
-  const file = chain.segments.find(({ first, last }) => first <= index && index <= last);
-  if (file === undefined) return false;
-  const segment = await archive.segment(file.name);
-  if (isEqual(segment.header.anchor)) return true;
-  const entries = await entriesOf(segment, archive.identities);
-  const { term, type, data } = entries[index - file.first]!;
-  return isEqual(anchorOf([{ Index: index, Term: term, Type: type, Data: data }]));
+const positionsOf = ({ fulls, segments }: Chain): Position[] => [
+  ...fulls,
+  ...segments.map(({ name, last }) => ({ index: last, segment: name })),
+];
+
+const firstIndexOf = ({ fulls, segments, lastIndex }: Chain): number =>
+  Math.min(fulls[0]?.index ?? lastIndex, segments[0]?.first ?? lastIndex);
+
+const segmentsAt = ({ segments }: Chain, index: number) =>
+  segments.filter(({ first, last }) => first <= index && index <= last);
+
+/** Omits entries that no host can restore. An unreadable object may still hold another history. */
+function survivingEnd(chain: Chain): number {
+  const damaged = new Set(withoutUnreadable(chain).damage.map(({ object }) => object));
+  const manifests = chain.unreadable.filter(({ kind }) => kind === "manifest");
+  return chain.segments.reduce(
+    (end, { name, last }) => (damaged.has(name) ? end : Math.max(end, last)),
+    Math.max(chain.fulls.at(-1)?.index ?? 0, manifests.at(-1)?.first ?? 0),
+  );
 }

@@ -26,14 +26,19 @@ export function holesOf(
   chains: readonly UsableChain[],
   isExpired: (full: Manifest) => boolean,
 ): Hole[] {
+  // The time and revision of a chain whose last segment is corrupt belong to an earlier index.
+  const known = new Map(
+    chains.map((chain) => [chain, { ...chain, end: { ...chain.end, index: chain.knownIndex } }]),
+  );
   const ranges = chains
     .flatMap((chain) => restorableRanges(chain).map((range) => ({ chain, ...range })))
     .sort((a, b) => a.from.index - b.from.index);
   return ranges.flatMap((range) => {
     const { chain, lastIndex } = range;
-    if (wasReplaced(chain, chains)) return [];
+    if (wasReplaced(known.get(chain)!, [...known.values()])) return [];
     const later = ranges.filter(
-      (other) => other.lastIndex > lastIndex && sharesLog(chain, other.chain),
+      (other) =>
+        other.lastIndex > lastIndex && sharesLog(known.get(chain)!, known.get(other.chain)!),
     );
     const next = later[0]?.from;
     if (next === undefined || next.index <= lastIndex + 1 || isExpired(next)) return [];

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { encodeMetadata } from "../format/metadata.ts";
 import { manifestName } from "../format/names.ts";
 import { HOUR_MS, SketchedArchive } from "../testing/sketched-archive.ts";
 import { findRestorePoint, type Target } from "./restore-point.ts";
@@ -121,7 +122,8 @@ test("a time selects the right state after the clock was briefly a day ahead", a
 test("a time before a snapshot is uncertain if the marks of the snapshot's last entries were lost", async () => {
   for (const [clockEpoch, expected] of [
     [1, /^6: null/],
-    [0, /^6: .* cannot show/],
+    [0, /^6: .* cannot show.*0007-0+8\.seg replaces a lost segment/],
+    [2, /^6: .* cannot show.*Z$/],
   ] as const) {
     const sketch = new SketchedArchive();
     sketch.startChain();
@@ -133,6 +135,34 @@ test("a time before a snapshot is uncertain if the marks of the snapshot's last 
     sketch.segment(1, 1);
     assert.match(await warningAt(sketch, beforeSnapshotMs), expected);
   }
+});
+
+test("only the first mark past a snapshot shows whether the time before it was observed", async () => {
+  for (const [epochs, expected] of [
+    [[0, 1], /^6: .* lost segment/],
+    [[1, 0], /^6: null/],
+  ] as const) {
+    const sketch = new SketchedArchive();
+    sketch.startChain();
+    sketch.segment(1, 1);
+    sketch.write(1, 2);
+    const { timeMs } = sketch.full();
+    const name = sketch.segment(2, 1);
+    const marks = epochs.map((epoch, i) => [8 + i, 4 + i, timeMs + i, epoch] as const);
+    sketch.destination.objects.set(
+      name,
+      encodeMetadata({ ...(await sketch.archive.header(name)), marks }),
+    );
+    assert.match(await warningAt(sketch, timeMs - HOUR_MS), expected);
+  }
+});
+
+test("a mark at a snapshot's index takes precedence over the snapshot's time", async () => {
+  const sketch = new SketchedArchive();
+  sketch.startChain();
+  sketch.segment(1, 1);
+  sketch.write(0, 2);
+  assert.equal(await warningAt(sketch, sketch.full().timeMs - HOUR_MS), "6: null");
 });
 
 test("a time that the clock passed twice is rejected with both candidates", async () => {

@@ -1,117 +1,254 @@
-/** Selects the chain and the position that a restore reproduces. */
+/**
+ * Selects the position that a restore reproduces, and the chains from which it may be replayed. Hosts
+ * restore separately, so an object that only some of them can read must not change the position.
+ */
 
 import { BackupError } from "../errors.ts";
-import type { Point } from "../format/metadata.ts";
 import { chainStartMs } from "../format/names.ts";
 import { CLOCK_TOLERANCE_MS } from "../limits.ts";
 import type { Archive } from "./archive.ts";
 import {
+  byReach,
   type Chain,
   clusterOf,
   compareAge,
-  isBehind,
+  isEndKnown,
   isSameCluster,
   isUsable,
   lastConfirmed,
+  mayShareLog,
   problemsOf,
-  resetAfter,
-  restorableRanges,
-  sharesLog,
-  supersedingFull,
+  type Stop,
+  type Unreadable,
   type UsableChain,
   unreachable,
-  wasReplaced,
 } from "./chains.ts";
-import { furthestCopy } from "./copies.ts";
-import { describeMoment, iso, pointAt } from "./timeline.ts";
+import { Copies } from "./copies.ts";
+import { atJunction, matchingChains, type Target } from "./matching.ts";
+import { selectReading } from "./time-selection.ts";
+import { describeMoment, iso } from "./timeline.ts";
+
+export type { Target };
 
 /** How many problems of each chain an error message shows. */
 const LISTED_PROBLEMS = 5;
 
-export type Target =
-  | { readonly kind: "latest" }
-  /**
-   * A revision selects the state right after the write that created it. A time is in Unix
-   * milliseconds.
-   */
-  | { readonly kind: "revision" | "index" | "time"; readonly value: number };
-
 export interface RestorePoint {
+  /** The chain that a replay tries first. */
   readonly chain: UsableChain;
-  readonly stop: { readonly kind: "revision" | "index"; readonly value: number };
+  readonly stop: Stop;
   /** `revision` and `timeMs` are null unless the archive's metadata records them. */
   readonly revision: number | null;
   readonly timeMs: number | null;
   /** Why the state may differ from the one at the requested time. */
   readonly warning: string | null;
+  /** Returns the other chains that provably hold the same history. They may end before `stop`. */
+  findCopies(): Promise<UsableChain[]>;
+  /** What this host is denied in chains that may hold the same history. `findCopies` can add to it. */
+  readonly denials: readonly Denial[];
 }
 
-/** @param chainName - empty to select the only history that matches. @throws BackupError */
+type Denial = Pick<Unreadable, "first" | "last"> & { readonly error: BackupError };
+
+/**
+ * @param chainName - the only chain to use, or empty to select the only history that matches.
+ * @throws BackupError
+ */
 export async function findRestorePoint(
   archive: Archive,
-  chains: readonly Chain[],
+  all: readonly Chain[],
   target: Target,
   chainName: string,
 ): Promise<RestorePoint> {
+  const chains = chainName === "" ? all : [namedChain(all, chainName)];
   const usable = chains.filter(isUsable);
-  const candidates = chainName === "" ? usable : [namedChain(chains, chainName)];
-  if (candidates.length === 0) {
+  if (usable.length === 0) {
     const problem = chains.flatMap(({ problems }) => problems)[0];
     const reason = problem === undefined ? "" : `: ${problem.message}`;
     throw new BackupError(`${archive.destination.url} contains no complete backup${reason}`);
   }
-  const chain = await onlyMatch(archive, candidates, target);
-  if (target.kind === "latest") {
-    if (chainName === "") rejectNewerFragment(chain, chains);
-    return at(chain, chain.end);
+  const matching = matchingChains(usable, target);
+  if (matching.length === 0) {
+    const [denied] = chains.flatMap(({ unreadable }) => unreadable);
+    const subject =
+      denied === undefined ? "the archive" : `${denied.error.message}; the rest of the archive`;
+    throw new BackupError(`${subject} does not contain ${describeTarget(target)}${listOf(usable)}`);
   }
-  if (target.kind !== "time") {
-    return {
-      chain,
-      stop: { kind: target.kind, value: target.value },
-      revision: null,
-      timeMs: null,
-      warning: null,
-    };
-  }
-  const { point, warning } = await pointAt(archive, chain, target.value);
-  const confirmed = lastConfirmed(chain);
-  if (chainName === "" && point.index === confirmed.index && target.value > confirmed.timeMs) {
-    rejectNewerFragment(chain, chains);
-    const next = usable.find(
-      (other) =>
-        isSameCluster(clusterOf(other), clusterOf(chain)) && other.fulls[0].timeMs > target.value,
-    );
-    if (
-      next !== undefined &&
-      next.fulls[0].index > point.index &&
-      next.fulls[0].revision > point.revision
-    ) {
-      const gap = `the archive has a gap from ${iso(confirmed.timeMs)} to ${iso(next.fulls[0].timeMs)}`;
-      throw new BackupError(`${unreachable(gap, point).message} --chain ${chain.name}`);
-    }
-  }
-  return { ...at(chain, point), warning };
+  const search = { archive, chains, matching, target };
+  let point: RestorePoint;
+  if (target.kind === "latest") point = await findLatest(search);
+  else if (target.kind === "time") point = await findTime(search, target.value);
+  else point = await findPosition(search, { kind: target.kind, value: target.value });
+  rejectHiddenHistory(search, point.chain);
+  return point;
 }
 
-function at(chain: UsableChain, { index, revision, timeMs }: Point): RestorePoint {
-  return { chain, stop: { kind: "index", value: index }, revision, timeMs, warning: null };
+/** Returns a position of `chain`. A replay may fall back to the copies among `chains`. */
+export function pointIn(
+  archive: Archive,
+  chains: readonly Chain[],
+  chain: UsableChain,
+  stop: Stop,
+  copies = new Copies(archive, stop),
+): RestorePoint {
+  const denials: Denial[] = chains
+    .filter((other) => mayShareLog(other, chain))
+    .flatMap(({ unreadable }) => unreadable.filter(({ kind }) => kind !== "heartbeat"));
+  async function findCopies() {
+    await copies.add(chain);
+    const found: UsableChain[] = [];
+    for (const other of chains.filter(isUsable).sort(byReach)) {
+      if (other === chain) continue;
+      const proof = await copies.add(other);
+      if (proof === "same") found.push(other);
+      else if (proof instanceof BackupError)
+        denials.push({ error: proof, first: other.fulls[0].index, last: other.lastIndex });
+    }
+    return found;
+  }
+  return { chain, stop, revision: null, timeMs: null, warning: null, findCopies, denials };
+}
+
+interface Search {
+  readonly archive: Archive;
+  readonly chains: readonly Chain[];
+  /** Not empty. */
+  readonly matching: readonly UsableChain[];
+  readonly target: Target;
+}
+
+const preferred = (chains: readonly UsableChain[]): UsableChain =>
+  chains.toSorted(
+    (a, b) =>
+      b.lastIndex - a.lastIndex || problemsOf(a).length - problemsOf(b).length || byReach(a, b),
+  )[0]!;
+
+async function findPosition(search: Search, stop: Stop): Promise<RestorePoint> {
+  const { archive, chains, matching } = search;
+  const joined = atJunction(matching);
+  if (joined !== undefined) return pointIn(archive, chains, joined, stop);
+  return pointIn(archive, chains, preferred(matching), stop, await proveCopies(search, stop));
+}
+
+async function findLatest(search: Search): Promise<RestorePoint> {
+  const { archive, chains, matching } = search;
+  let chain = preferred(matching);
+  const copies = await proveCopies(search, { kind: "index", value: Infinity });
+  // A chain whose last objects are unavailable looks older than it is.
+  for (const other of chains.toSorted(byReach)) {
+    if (other.lastIndex <= chain.lastIndex || !mayShareLog(other, chain)) continue;
+    const proof = await copies.add(other);
+    const denied = other.unreadable.find(({ last }) => last === other.lastIndex)?.error ?? proof;
+    if (proof === "same" && isUsable(other)) chain = other;
+    else if (proof === "same") throw olderChainError(noFull(other), chain);
+    else if (denied instanceof BackupError)
+      throw olderChainError(`chain ${other.name} may be newer, but ${denied.message}`, chain);
+  }
+  await rejectNewerFragment(chain, chains, copies);
+  const { index: value, revision, timeMs } = chain.end;
+  return { ...pointIn(archive, chains, chain, { kind: "index", value }, copies), revision, timeMs };
+}
+
+async function findTime(search: Search, timeMs: number): Promise<RestorePoint> {
+  const { archive, chains, matching } = search;
+  const { chain, point, warning, error } = await selectReading(archive, chains, matching, timeMs);
+  const stop = { kind: "index", value: point.index } as const;
+  const copies = await proveCopies(search, stop);
+  if (error !== null) throw error;
+  const confirmed = lastConfirmed(chain);
+  if (matching.includes(chain) && point.index === confirmed.index && timeMs > confirmed.timeMs) {
+    await rejectNewerFragment(chain, chains, copies);
+    const next = chains
+      .filter(isUsable)
+      .find(
+        (other) =>
+          other !== chain &&
+          isSameCluster(clusterOf(other), clusterOf(chain)) &&
+          other.fulls[0].timeMs > timeMs,
+      )?.fulls[0];
+    if (next !== undefined && next.index > point.index && next.revision > point.revision) {
+      const gap = `the archive has a gap from ${iso(confirmed.timeMs)} to ${iso(next.timeMs)}`;
+      throw unreachable(gap, point, chain.name);
+    }
+  }
+  return {
+    ...pointIn(archive, chains, chain, stop, copies),
+    revision: point.revision,
+    timeMs: point.timeMs,
+    warning,
+  };
+}
+
+/** @throws BackupError unless the matching chains are copies of one history. */
+async function proveCopies({ archive, matching, target }: Search, stop: Stop): Promise<Copies> {
+  const copies = new Copies(archive, stop);
+  const proof = await copies.add(...matching);
+  if (proof === "same") return copies;
+  const reason = proof instanceof BackupError ? `\nThey cannot be compared: ${proof.message}` : "";
+  const flags = matching.map(({ name }) => `\n  --chain ${name}`);
+  throw new BackupError(
+    `${matching.length} chains match ${describeTarget(target)}; select one with --chain${listOf(matching)}${reason}\nAdd one of these flags:${flags.join("")}`,
+  );
+}
+
+function describeTarget(target: Target): string {
+  if (target.kind === "latest") return "the latest state";
+  return `${target.kind} ${target.kind === "time" ? iso(target.value) : target.value}`;
 }
 
 /** Prevents a silent restore of old data if the newest chain has lost its full snapshots. */
-function rejectNewerFragment(chain: UsableChain, chains: readonly Chain[]): void {
-  const fragment = chains.find(
-    (other) =>
-      !isUsable(other) &&
-      (other.end === null
+async function rejectNewerFragment(
+  chain: UsableChain,
+  chains: readonly Chain[],
+  copies: Copies,
+): Promise<void> {
+  const confirmed = lastConfirmed(chain);
+  for (const other of chains) {
+    if (other.fulls.length > 0) continue;
+    const isNewer =
+      other.end === null
         ? other.problems.length > 0 &&
-          chainStartMs(other.name) > lastConfirmed(chain).timeMs - CLOCK_TOLERANCE_MS
-        : compareAge(other.end, lastConfirmed(chain)) > 0),
+          chainStartMs(other.name) > confirmed.timeMs - CLOCK_TOLERANCE_MS
+        : compareAge(other.end, confirmed) > 0;
+    if (!isNewer) continue;
+    if (other.lastIndex > chain.lastIndex || (await copies.add(other)) !== "same")
+      throw olderChainError(noFull(other), chain);
+  }
+}
+
+const olderChainError = (reason: string, { name, lastIndex }: UsableChain) =>
+  new BackupError(
+    `${reason}; to restore the older chain, which ends at index ${lastIndex}, use --chain ${name}`,
   );
-  if (fragment === undefined) return;
-  throw new BackupError(
-    `${noFull(fragment)}; to restore the older chain, use --chain ${chain.name}`,
-  );
+
+/**
+ * Unreadable metadata can keep a chain from matching. After a reset, that must not silently select
+ * the other history, such as that of a cluster which was emptied by accident.
+ */
+function rejectHiddenHistory({ chains, matching, target }: Search, chain: UsableChain): void {
+  const wasAhead = (one: Chain, of: Chain) => of.fulls[0]?.chainsAhead?.includes(one.name);
+  for (const other of chains) {
+    if (matching.some((one) => one === other)) continue;
+    const isReset =
+      wasAhead(other, chain) ||
+      wasAhead(chain, other) ||
+      (chainStartMs(other.name) > chain.end.timeMs &&
+        (other.unreadable[0]?.first ?? Infinity) < chain.lastIndex);
+    const denied = other.unreadable.find(({ kind, first, last }) => {
+      if (kind === "heartbeat") return false;
+      if (target.kind === "index") return first <= target.value && target.value <= last;
+      if (target.kind === "time" && chainStartMs(other.name) > target.value) return false;
+      if (!isUsable(other)) return true;
+      if (target.kind !== "revision") return false;
+      return target.value < other.fulls[0].revision
+        ? first < other.fulls[0].index
+        : !isEndKnown(other);
+    });
+    if (!isReset || denied === undefined) continue;
+    throw new BackupError(
+      `chain ${other.name} has another history that may contain ${describeTarget(target)}, but ${denied.error.message}; to ignore it, use --chain ${chain.name}`,
+    );
+  }
 }
 
 function noFull({ name, problems: [problem] }: Chain): string {
@@ -127,79 +264,6 @@ export function namedChain(chains: readonly Chain[], name: string): UsableChain 
   }
   if (!isUsable(chain)) throw new BackupError(noFull(chain));
   return chain;
-}
-
-async function onlyMatch(
-  archive: Archive,
-  chains: readonly UsableChain[],
-  target: Target,
-): Promise<UsableChain> {
-  const matching = chains.filter((chain) => {
-    if (target.kind === "index" || target.kind === "revision") {
-      return chain.fulls[0][target.kind] <= target.value && target.value <= chain.end[target.kind];
-    }
-    const timeMs = target.kind === "latest" ? Number.POSITIVE_INFINITY : target.value;
-    if (startMsOf(chain) > timeMs || isOvertaken(chain, chains, timeMs)) return false;
-    // A later chain may claim this time only because its writer's clock was wrong.
-    if (timeMs < lastConfirmed(chain).timeMs) return true;
-    const isContinued = chains.some(
-      (other) => isBehind(chain, other) && startMsOf(other) <= timeMs,
-    );
-    if (isContinued && !wasReplaced(chain, chains)) return false;
-    return supersedingFull(chain, chains, (full) => full.timeMs <= timeMs) === undefined;
-  });
-  if (matching.length === 1) return matching[0]!;
-  const joined =
-    target.kind === "index" || target.kind === "revision" ? atJunction(matching) : undefined;
-  const selected = joined ?? (await furthestCopy(archive, matching));
-  if (selected !== undefined) return selected;
-  const wanted =
-    target.kind === "latest"
-      ? "the latest state"
-      : `${target.kind} ${target.kind === "time" ? iso(target.value) : target.value}`;
-  const flags = matching.map(({ name }) => `\n  --chain ${name}`);
-  throw new BackupError(
-    matching.length === 0
-      ? `the archive does not contain ${wanted}${listOf(chains)}`
-      : `${matching.length} chains match ${wanted}; select one with --chain${listOf(matching)}\nAdd one of these flags:${flags.join("")}`,
-  );
-}
-
-/**
- * If one of two chains ends exactly at the other's first snapshot, both contain that state. Returns
- * the earlier chain, whose log has the exact position of a revision, unless it is damaged.
- */
-function atJunction(chains: readonly UsableChain[]): UsableChain | undefined {
-  const [a, b, ...others] = chains.toSorted((x, y) => x.fulls[0].index - y.fulls[0].index);
-  if (!a || !b || others.length > 0 || a.end.index !== b.fulls[0].index || !sharesLog(a, b))
-    return undefined;
-  return restorableRanges(a).at(-1)?.lastIndex === a.end.index ? a : b;
-}
-
-/**
- * Whether a chain that was written later makes `chain` redundant. If two members start a chain
- * concurrently, one abandons its chain, possibly after the other chain's last snapshot.
- */
-function isOvertaken(chain: UsableChain, chains: readonly UsableChain[], timeMs: number): boolean {
-  const { end, segments } = chain;
-  return (
-    resetAfter(chain, chains) === undefined &&
-    chains.some(
-      (other) =>
-        clusterOf(other) === clusterOf(chain) &&
-        !isBehind(other, chain) &&
-        startMsOf(other) <= timeMs &&
-        (segments.length === 0 || timeMs >= end.timeMs) &&
-        compareAge(lastConfirmed(other), lastConfirmed(chain)) > 0 &&
-        other.end.revision >= end.revision &&
-        (segments.length === 0 || other.fulls.at(-1)!.index >= end.index),
-    )
-  );
-}
-
-/** The first snapshot's time, unless a wrong clock has put it after later objects. */
-function startMsOf(chain: UsableChain): number {
-  return Math.min(...[...chain.fulls, lastConfirmed(chain)].map(({ timeMs }) => timeMs));
 }
 
 function listOf(chains: readonly UsableChain[]): string {

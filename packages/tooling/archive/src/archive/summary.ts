@@ -73,18 +73,21 @@ function currentAt(chain: UsableChain): string | null {
 
 export async function summarize(
   archive: Archive,
-  chains: readonly Chain[],
+  listed: readonly Chain[],
   nowMs: number,
 ): Promise<ChainSummary[]> {
+  const described = [];
+  for (const chain of listed) described.push(await withRanges(archive, chain));
+  const chains = described.map(({ chain }) => chain);
   const usable = chains.filter(isUsable);
   const holes = holesAt(chains, nowMs);
   const summaries: ChainSummary[] = [];
-  for (const chain of chains) {
+  for (const { chain, ranges } of described) {
     summaries.push({
       name: chain.name,
       clusterId: chain.fulls[0]?.clusterId ?? null,
       memberId: chain.fulls.at(-1)?.memberId ?? null,
-      ranges: isUsable(chain) ? await rangesOf(archive, chain) : [],
+      ranges,
       currentAt: isUsable(chain) ? currentAt(chain) : null,
       fulls: chain.fulls.map(summarizeFull),
       segments: chain.segments.length,
@@ -97,15 +100,21 @@ export async function summarize(
   return summaries;
 }
 
-async function rangesOf(archive: Archive, chain: UsableChain): Promise<ChainSummary["ranges"]> {
+/** Returns the chain's ranges, and the chain with any damage that is found at their ends. */
+async function withRanges(
+  archive: Archive,
+  chain: Chain,
+): Promise<{ chain: Chain; ranges: ChainSummary["ranges"] }> {
   const ranges = [];
   for (const { from, lastIndex } of restorableRanges(chain)) {
-    let to: Point = lastIndex === chain.end.index ? chain.end : from;
+    let to: Point = lastIndex === chain.end?.index ? chain.end : from;
     const segment = intactPart(chain).segments.find(
       ({ last }) => last === lastIndex && last > to.index,
     );
     const header = segment && (await orObjectError(archive.header(segment.name)));
-    if (header !== undefined && !(header instanceof ObjectError)) {
+    if (header instanceof ObjectError)
+      return withRanges(archive, { ...chain, damage: [...chain.damage, header.damage] });
+    if (header !== undefined) {
       to = {
         index: lastIndex,
         revision: Math.max(from.revision, header.marks.at(-1)?.[1] ?? header.revisions[0]),
@@ -114,5 +123,5 @@ async function rangesOf(archive: Archive, chain: UsableChain): Promise<ChainSumm
     }
     ranges.push({ from: summarizePoint(from), to: summarizePoint(to) });
   }
-  return ranges;
+  return { chain, ranges };
 }

@@ -3,15 +3,26 @@
  * writer's clock may have been wrong, so the same time can occur at several positions.
  */
 
-import { BackupError, ObjectError } from "../errors.ts";
+import { BackupError, ObjectError, UnreadableError } from "../errors.ts";
 import { describePoint, type Point } from "../format/metadata.ts";
+import { parseName, segmentName } from "../format/names.ts";
 import { CLOCK_TOLERANCE_MS } from "../limits.ts";
 import { type Archive, readAhead } from "./archive.ts";
-import { gapName, gapsOf, lastConfirmed, type UsableChain, unreachable } from "./chains.ts";
+import {
+  gapName,
+  gapsOf,
+  isEndKnown,
+  lastConfirmed,
+  type UsableChain,
+  unreachable,
+} from "./chains.ts";
 
 interface Moment extends Point {
   /** Why the log that follows this moment cannot be read. */
   gap?: string;
+  denial?: UnreadableError;
+  /** The segment that records this moment. */
+  segment?: string | undefined;
 }
 
 /** The last moment that is not after the wanted time, and the moment that follows it. */
@@ -26,41 +37,68 @@ export const iso = (timeMs: number): string => new Date(timeMs).toISOString();
 export const describeMoment = (point: Point): string =>
   `${describePoint(point)} at ${iso(point.timeMs)}`;
 
-/**
- * Returns the state at `timeMs`, with a warning if the archive cannot show that it is that state.
- * @throws BackupError if the time is in a gap, or occurs at several positions.
- */
-export async function pointAt(
+/** The state of one chain at a time. */
+export interface Reading {
+  /** If there is an error, the last state that is known to precede the time. */
+  readonly point: Point;
+  /** Why the chain cannot show that `point` is the state at that time. */
+  readonly warning: string | null;
+  /** Set if the time is in a gap, or occurs at several positions. */
+  readonly error: BackupError | null;
+  /** An unreadable object that could change the reading, and the index that it would confirm. */
+  readonly denial: { readonly error: UnreadableError; readonly index: number | null } | null;
+}
+
+export async function readingAt(
   archive: Archive,
   chain: UsableChain,
   timeMs: number,
-): Promise<{ point: Point; warning: string | null }> {
+): Promise<Reading> {
   const candidates = await findCandidates(archive, chain, timeMs);
   const certain = candidates.filter(({ isCertain }) => isCertain);
+  const denial = candidates.map((one) => denialOf(chain, one)).find((one) => one !== null) ?? null;
+  const point = (certain[0] ?? candidates[0])?.moment ?? { index: 0, revision: 0, timeMs };
+  const warn = (warning: string | null): Reading => ({ point, warning, error: null, denial });
+  const fail = (error: BackupError): Reading => ({ point, warning: null, error, denial });
   const listOf = (list: readonly Candidate[]) =>
     list.map(({ moment }) => `\n  ${describeMoment(moment)}`).join("");
   if (candidates.length === 0) {
-    throw new BackupError(`chain ${chain.name} does not contain time ${iso(timeMs)}`);
+    return fail(new BackupError(`chain ${chain.name} does not contain time ${iso(timeMs)}`));
   }
   if (candidates.length > 1) {
     const cause = `the writer's clock passed ${iso(timeMs)} more than once`;
     if (certain.length !== 1) {
-      throw new BackupError(`${cause}; select a state with --index${listOf(candidates)}`);
+      return fail(new BackupError(`${cause}; select a state with --index${listOf(candidates)}`));
     }
-    const others = listOf(candidates.filter(({ isCertain }) => !isCertain));
-    return { point: certain[0]!.moment, warning: `${cause}. It could also be${others}` };
+    return warn(
+      `${cause}. It could also be${listOf(candidates.filter(({ isCertain }) => !isCertain))}`,
+    );
   }
   const { moment, next, isCertain } = candidates[0]!;
-  if (isCertain) return { point: moment, warning: null };
-  if (moment.gap !== undefined) throw unreachable(moment.gap, moment);
-  const reason =
-    next === undefined
-      ? `it ends at ${iso(moment.timeMs)}, and any later writes are missing`
-      : `its writer was interrupted or behind the cluster, or its clock jumped, between ${describeMoment(moment)} and ${describeMoment(next)}`;
-  return {
-    point: moment,
-    warning: `the archive cannot show the state at ${iso(timeMs)}: ${reason}`,
-  };
+  if (isCertain) return warn(null);
+  if (moment.gap !== undefined) return fail(unreachable(moment.gap, moment, chain.name));
+  return warn(`the archive cannot show the state at ${iso(timeMs)}: ${reasonOf(moment, next)}`);
+}
+
+function reasonOf(moment: Moment, next: Moment | undefined): string {
+  if (next === undefined)
+    return `it ends at ${iso(moment.timeMs)}, and any later writes are missing`;
+  const reason = `its writer was interrupted or behind the cluster, or its clock jumped, between ${describeMoment(moment)} and ${describeMoment(next)}`;
+  return next.clockEpoch === 0 && next.segment !== undefined
+    ? `${reason}, or ${next.segment} replaces a lost segment and lacks its times`
+    : reason;
+}
+
+function denialOf(chain: UsableChain, { moment, next, isCertain }: Candidate): Reading["denial"] {
+  if (moment.denial !== undefined) return { error: moment.denial, index: null };
+  for (const { error, kind, first } of chain.unreadable) {
+    if (kind === "segment") continue;
+    const nextIndex = next?.index ?? Infinity;
+    if (moment.index < first && first < nextIndex) return { error, index: null };
+    if (!isCertain && (first === moment.index || first === nextIndex))
+      return { error, index: moment.index };
+  }
+  return null;
 }
 
 /** Reads as few segment headers as the times of the full snapshots allow. */
@@ -82,8 +120,15 @@ async function findCandidates(archive: Archive, chain: UsableChain, timeMs: numb
 function candidatesOf(moments: readonly Moment[], timeMs: number): Candidate[] {
   return moments.flatMap((moment, i) => {
     const next = moments[i + 1];
+    // If the clock went back in an unreadable segment, that segment can contain any time.
+    if (moment.denial !== undefined && next !== undefined && next.timeMs < moment.timeMs)
+      return [{ moment, next, isCertain: false }];
     if (moment.timeMs > timeMs || (next !== undefined && next.timeMs <= timeMs)) return [];
-    const isObserved = moment.gap === undefined && next !== undefined && isContinuous(moment, next);
+    const isObserved =
+      moment.gap === undefined &&
+      moment.denial === undefined &&
+      next !== undefined &&
+      isContinuous(moment, next);
     return [
       {
         moment,
@@ -107,18 +152,20 @@ function isContinuous(a: Point, b: Point): boolean {
  */
 async function momentsOf(archive: Archive, chain: UsableChain, first: number, last: number) {
   const moments: Moment[] = [];
-  const add = ({ index, revision, timeMs, clockEpoch }: Point): void => {
+  /** The unreadable segment that reaches furthest. */
+  let denied: { error: UnreadableError; index: number } | undefined;
+  const add = ({ index, revision, timeMs, clockEpoch, segment }: Moment): void => {
     const previousMs = moments.at(-1)?.timeMs ?? timeMs;
     // The clocks of two members never agree exactly.
     const isSkew = timeMs < previousMs && previousMs - timeMs <= CLOCK_TOLERANCE_MS;
-    moments.push({ index, revision, timeMs: isSkew ? previousMs : timeMs, clockEpoch });
+    moments.push({ index, revision, timeMs: isSkew ? previousMs : timeMs, clockEpoch, segment });
   };
   const gaps = gapsOf(chain);
   /** The first mark past the snapshot that ends the range. */
-  let following: Point | undefined;
+  let following: Moment | undefined;
   for (const [offset, full] of chain.fulls.slice(first, last + 1).entries()) {
     // The marks are more reliable than the time of a snapshot, which another member may have taken.
-    if (offset === 0 || moments.at(-1)!.gap !== undefined) add(full);
+    if (offset === 0 || moments.at(-1)!.gap !== undefined || moments.at(-1)!.denial) add(full);
     const limit = chain.fulls[first + offset + 1]?.index ?? chain.end.index;
     const gap = gaps.find((candidate) => candidate.last > full.index && candidate.first <= limit);
     let problem = gap && `${gapName(chain, gap)} is missing or has expired`;
@@ -128,24 +175,34 @@ async function momentsOf(archive: Archive, chain: UsableChain, first: number, la
     );
     following = undefined;
     for await (const header of readAhead(segments, ({ name }) => archive.header(name))) {
+      if (header instanceof UnreadableError) {
+        // The later marks must select the same index as on a host that can read this segment.
+        const { index } = parseName(header.object)!;
+        if (index > (denied?.index ?? 0)) denied = { error: header, index };
+        if (index > moments.at(-1)!.index) moments.at(-1)!.denial ??= header;
+        continue;
+      }
       if (header instanceof ObjectError) {
         problem = header.message;
         break;
       }
+      const segment = segmentName(chain.name, header.first, header.last);
       for (const [index, revision, timeMs, clockEpoch] of header.marks) {
-        const mark = { index, revision, timeMs, clockEpoch };
+        const mark = { index, revision, timeMs, clockEpoch, segment };
         if (index > limit) following ??= mark;
-        else if (index > moments.at(-1)!.index) add(mark);
+        // The marks of an unreadable segment take precedence over those of a later one that overlaps it.
+        else if (index > Math.max(moments.at(-1)!.index, denied?.index ?? 0)) add(mark);
       }
     }
     if (problem !== undefined) moments.at(-1)!.gap = problem;
   }
   const newest = moments.at(-1)!;
   const closing =
-    chain.fulls[last + 1] ?? (newest.gap === undefined ? lastConfirmed(chain) : newest);
+    chain.fulls[last + 1] ??
+    (newest.gap === undefined && isEndKnown(chain) ? lastConfirmed(chain) : newest);
   // A snapshot can be much later than its last entry, so only a mark shows that the period was observed.
   if (closing.index > newest.index)
-    add({ ...closing, clockEpoch: (following ?? closing).clockEpoch });
+    add({ ...closing, clockEpoch: (following ?? closing).clockEpoch, segment: following?.segment });
   else if (closing.timeMs > newest.timeMs) add(closing);
   return moments;
 }

@@ -24,8 +24,9 @@ import { caBundleWarning } from "../destination/s3-trust.ts";
 import { BackupError } from "../errors.ts";
 import { readIdentities } from "../format/encryption.ts";
 import { describePoint } from "../format/metadata.ts";
+import { basesOf } from "../replay/bases.ts";
 import { OfflineStore } from "../replay/offline-store.ts";
-import { basesOf, type ReplayContext, replayTo } from "../replay/replay.ts";
+import { type ReplayContext, replayTo } from "../replay/replay.ts";
 
 /** The part of a command's environment that these functions use. */
 interface Session {

@@ -32,7 +32,7 @@ export interface Destination {
   listFolder?(folder: string, after?: string): Promise<FolderListing>;
   /**
    * Reads `length` bytes at `offset`, or fewer if the object ends first. Returns null if the object
-   * does not exist.
+   * does not exist. Rejects with an UnreadableError if access to this object is denied.
    */
   read(name: string, offset: number, length: number): Promise<Buffer | null>;
   /**

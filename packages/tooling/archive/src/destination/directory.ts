@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { systemCodeOf } from "@kvorum/storage";
-import { BackupError } from "../errors.ts";
+import { BackupError, UnreadableError } from "../errors.ts";
 import { SPARE_DISK_BYTES } from "../limits.ts";
 import { type Destination, type ListedObject, openSource, type Source } from "./destination.ts";
 
@@ -42,7 +42,11 @@ export class DirectoryDestination implements Destination {
   }
 
   async read(name: string, offset: number, length: number): Promise<Buffer | null> {
-    const file = await unlessMissing(fs.open(join(this.#root, name)));
+    const file = await unlessMissing(fs.open(join(this.#root, name))).catch((error: unknown) => {
+      throw systemCodeOf(error) === "EACCES"
+        ? new UnreadableError(name, (error as Error).message)
+        : error;
+    });
     if (file === null) return null;
     try {
       const bytes = Buffer.alloc(Math.max(0, Math.min(length, (await file.stat()).size - offset)));

@@ -53,6 +53,18 @@ export class S3Error extends BackupError {
     return this.code === "ExpiredToken" || this.code === "TokenRefreshRequired";
   }
 
+  /**
+   * Whether the object's storage class, KMS key or policy can be the cause. Errors about the
+   * credentials, the signature or the clock have other codes.
+   */
+  get isObjectDenied(): boolean {
+    if (this.status === 403)
+      return /^(InvalidObjectState|AccessDenied|Forbidden|KMS\..*|)$/.test(this.code);
+    return (
+      this.status === 400 && /^KMS\.(Disabled|KMSInvalidState|NotFound)Exception$/.test(this.code)
+    );
+  }
+
   /** Whether another request has changed the object during a conditional write. */
   get isConflict(): boolean {
     return this.status === 409 || this.code === "ConditionalRequestConflict";

@@ -13,6 +13,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { alternativeNames, buildCertificate } from "@kvorum/net/testing";
 import { TemporaryDirectory } from "@kvorum/testkit";
+import { UnreadableError } from "../errors.ts";
 import { CHUNK_BYTES } from "../limits.ts";
 import { DEFAULT_S3_SETTINGS as DEFAULTS, parseLocation, type S3Settings } from "./location.ts";
 import { openDestination } from "./open-destination.ts";
@@ -76,6 +77,25 @@ test("a write signs its payload, and is retried after a server error", async (t)
     ],
     ["kAFQmDzST7DWlj99KOF/cg==", "3", "token", "*"],
   );
+});
+
+test("a denied object is distinguished from wrong credentials", async (t) => {
+  for (const [status, code, isUnreadable] of [
+    [403, "InvalidObjectState", true],
+    [403, "AccessDenied", true],
+    [400, "KMS.DisabledException", true],
+    [403, "InvalidAccessKeyId", false],
+    [403, "SignatureDoesNotMatch", false],
+    [400, "KMS.ThrottlingException", false],
+  ] as const) {
+    const { destination } = await scripted(t, () => [status, failure(code)]);
+    await assert.rejects(
+      destination.read("x", 0, 1),
+      (error) => error instanceof UnreadableError === isUnreadable,
+      code,
+    );
+    await assert.rejects(destination.list(), (error) => !(error instanceof UnreadableError), code);
+  }
 });
 
 test("If-None-Match is dropped if the server does not implement it", async (t) => {

@@ -1,7 +1,7 @@
 /** An archive below a prefix of an S3 bucket. */
 
 import { messageOf } from "@kvorum/base";
-import { BackupError } from "../errors.ts";
+import { BackupError, UnreadableError } from "../errors.ts";
 import { CHUNK_BYTES, S3_CONCURRENT_PARTS, S3_PARTS, S3_UPLOAD_ATTEMPTS } from "../limits.ts";
 import {
   type Destination,
@@ -74,7 +74,7 @@ export class S3Destination implements Destination {
       if (!(error instanceof S3Error)) throw error;
       if (error.status === 416) return Buffer.alloc(0);
       if (error.status === 404 && error.code !== "NoSuchBucket") return null;
-      throw error;
+      throw error.isObjectDenied ? new UnreadableError(name, error.message) : error;
     }
   }
 

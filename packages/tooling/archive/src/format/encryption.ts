@@ -3,7 +3,7 @@
 import { readFile } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { decodeTextFile, messageOf } from "@kvorum/base";
-import { BackupError } from "../errors.ts";
+import { BackupError, DecryptionError } from "../errors.ts";
 
 export type Chunks = AsyncIterable<Uint8Array>;
 
@@ -63,7 +63,7 @@ export async function* decrypt(
   try {
     yield* await decrypter.decrypt(streamOf(chunks));
   } catch (error) {
-    throw new BackupError(`cannot decrypt ${object}: ${messageOf(error)}`);
+    throw new DecryptionError(`cannot decrypt ${object}: ${messageOf(error)}`);
   }
 }
 
@@ -93,4 +93,4 @@ export async function readIdentities(path: string): Promise<string[]> {
 }
 
 /** An object is encrypted, and no private key was given. */
-export class MissingIdentityError extends BackupError {}
+export class MissingIdentityError extends DecryptionError {}

@@ -70,6 +70,10 @@ export async function encodeSegment(
   return { name, header, chunks: [encodeMetadata(header), body] };
 }
 
+/** Returns the size of the whole object. */
+export const segmentBytes = (header: SegmentHeader): number =>
+  encodeMetadata(header).length + header.body.sizeBytes;
+
 /** @param bytes - the start of the segment. @throws ObjectError */
 export function decodeSegmentHeader(name: string, bytes: Buffer): SegmentHeader {
   return decodeMetadata<SegmentHeader>(name, bytes.subarray(0, bytes.indexOf(NEWLINE) + 1));
@@ -90,9 +94,10 @@ export async function entriesOf(
   { name, header, body }: Segment,
   identities: readonly string[],
 ): Promise<CommittedEntry[]> {
-  const raw = gunzipSync(
-    header.isEncrypted ? await buffer(decrypt(name, Readable.from([body]), identities)) : body,
-  );
+  const compressed = header.isEncrypted
+    ? await buffer(decrypt(name, Readable.from([body]), identities))
+    : body;
+  const raw = compressed.length === 0 ? compressed : gunzipSync(compressed);
   const entries: CommittedEntry[] = [];
   let offset = 0;
   while (offset + PREFIX_BYTES <= raw.length) {

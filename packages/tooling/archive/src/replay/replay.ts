@@ -1,11 +1,19 @@
 /** Reproduces the state at a restore point from a full snapshot and the segments after it. */
 
 import type { Archive } from "../archive/archive.ts";
-import { gapName, restorableRanges, type UsableChain, unreachable } from "../archive/chains.ts";
+import { gapName, gapsOf, type Stop, type UsableChain, unreachable } from "../archive/chains.ts";
 import type { RestorePoint } from "../archive/restore-point.ts";
-import { BackupError, ObjectError, orObjectError } from "../errors.ts";
+import {
+  BackupError,
+  DecryptionError,
+  isDenied,
+  ObjectError,
+  orObjectError,
+  UnreadableError,
+} from "../errors.ts";
 import type { Manifest } from "../format/metadata.ts";
 import { entriesOf } from "../format/segment.ts";
+import { basesOf, endsWithWrite, isAtRevision } from "./bases.ts";
 import type { LoadState, ReplayState } from "./replay-state.ts";
 
 export interface ReplayContext<State extends ReplayState = ReplayState> {
@@ -18,53 +26,139 @@ export interface ReplayContext<State extends ReplayState = ReplayState> {
   readonly onWarning?: (message: string) => void;
 }
 
-/** Returns the full snapshots from which the point may be reachable, best first. */
-export function basesOf({ chain, stop }: RestorePoint): Manifest[] {
-  if (stop.kind === "index")
-    return chain.fulls.filter(({ index }) => index <= stop.value).reverse();
-  const below = chain.fulls.filter(({ revision }) => revision < stop.value).reverse();
-  // A snapshot at exactly this revision may include later changes to leases, users or v2 keys.
-  const same = chain.fulls.filter(({ revision }) => revision === stop.value);
-  const isCutOff = !restorableRanges(chain).some(
-    ({ from, lastIndex }) => from.revision < stop.value && lastIndex >= (same[0]?.index ?? 0),
-  );
-  return isCutOff ? [...same, ...below] : [...below, ...same];
-}
-
 /**
- * Returns a store with the state at `point`. The caller must close the store.
- * @throws BackupError that names the unusable object and the last restorable point.
+ * Returns a store with the state at `point`, from its chain or else from one of its copies. The
+ * caller must close the store.
+ * @throws BackupError that names the unusable objects and the last restorable point.
  */
 export async function replayTo<State extends ReplayState>(
   context: ReplayContext<State>,
   point: RestorePoint,
 ): Promise<State> {
-  const { chain, stop } = point;
-  const problems: string[] = [];
-  let reached: { index: number; revision: number } | null = null;
-  for (const full of basesOf(point)) {
-    // A replay from an earlier snapshot would stop at the same object.
-    if (reached !== null && full.index <= reached.index) continue;
-    const state = await orObjectError(loadFull(context, chain, full));
-    if (state instanceof ObjectError) {
-      problems.push(state.message);
-      continue;
+  const { stop } = point;
+  const attempts = new Attempts(context, point.chain);
+  // The log determines a revision's index, so every copy's log precedes a snapshot at that revision.
+  const leading = (chain: UsableChain) => {
+    const bases = basesOf({ chain, stop });
+    const count = bases.findIndex((full) => isAtRevision(full, stop));
+    return count < 0 ? bases : bases.slice(0, count);
+  };
+  let state = await attempts.run([point.chain], stop, leading);
+  if (state !== null) return state;
+  const chains = [point.chain, ...(await point.findCopies())];
+  state = await attempts.run(chains, stop, leading);
+  state ??= await loadAtRevision(context.archive, point, chains, attempts);
+  // The remaining snapshots have no log, but one may be the last restorable point.
+  state ??= await attempts.run(chains, stop, (chain) =>
+    basesOf({ chain, stop }).filter((full) => !isAtRevision(full, stop)),
+  );
+  if (state === null) throw attempts.failure(chains.length > 1);
+  return state;
+}
+
+/** Loads the first intact snapshot at the target revision, if every host would load the same one. */
+async function loadAtRevision<State extends ReplayState>(
+  archive: Archive,
+  { stop, denials }: RestorePoint,
+  chains: readonly UsableChain[],
+  attempts: Attempts<State>,
+): Promise<State | null> {
+  const fulls = chains.flatMap((chain) => chain.fulls).sort((a, b) => a.index - b.index);
+  const same = fulls.filter((full) => isAtRevision(full, stop));
+  const before = fulls.findLast(({ revision }) => revision < stop.value)?.index ?? 0;
+  for (const index of new Set(same.map((full) => full.index))) {
+    const full = same.find((one) => one.index === index)!;
+    const chain = chains.find(({ name }) => name === full.chain)!;
+    const denial =
+      attempts.denial ?? denials.find(({ first, last }) => first < index && last > before)?.error;
+    if (denial !== undefined && !(await endsWithWrite(archive, chain, full))) {
+      if (denial instanceof DecryptionError) throw denial;
+      throw new BackupError(
+        `${denial.message}; without it, the index of revision ${stop.value} is unknown. For a full snapshot at that revision, use --index ${index} --chain ${chain.name}`,
+      );
     }
+    const state = await attempts.run(chains, stop, (one) =>
+      one.fulls.filter((other) => other.index === index),
+    );
+    if (state !== null) return state;
+  }
+  return null;
+}
+
+/** Replays from one full snapshot after another, and records why each attempt failed. */
+class Attempts<State extends ReplayState> {
+  readonly #context: ReplayContext<State>;
+  readonly #preferred: UsableChain;
+  readonly #errors: BackupError[] = [];
+  readonly #tried = new Set<Manifest>();
+  readonly #reached = new Map<UsableChain, { index: number; revision: number }>();
+
+  constructor(context: ReplayContext<State>, preferred: UsableChain) {
+    this.#context = context;
+    this.#preferred = preferred;
+  }
+
+  /** The first failure that another host may not have. */
+  get denial(): BackupError | undefined {
+    return this.#errors.find(isDenied);
+  }
+
+  async run(
+    chains: readonly UsableChain[],
+    stop: Stop,
+    bases: (chain: UsableChain) => Manifest[],
+  ): Promise<State | null> {
+    for (const chain of chains) {
+      for (const full of bases(chain)) {
+        // A replay from an earlier snapshot would stop at the same object.
+        if (this.#tried.has(full) || full.index <= (this.#reached.get(chain)?.index ?? -1))
+          continue;
+        if ([...this.#reached.values()].some(({ index }) => index >= chain.end.index)) continue;
+        this.#tried.add(full);
+        const state = await this.#replay(chain, full, stop);
+        if (state === null) continue;
+        const used = chain === this.#preferred ? "another full snapshot" : `chain ${chain.name}`;
+        for (const { message } of this.#errors)
+          this.#context.onWarning?.(`${message}; using ${used}`);
+        return state;
+      }
+    }
+    return null;
+  }
+
+  async #replay(chain: UsableChain, full: Manifest, stop: Stop): Promise<State | null> {
+    let state: State | undefined;
     try {
-      await applySegments(context, chain, state, stop);
+      state = await loadFull(this.#context, chain, full);
+      await applySegments(this.#context, chain, state, stop);
       await state.finish();
-      for (const problem of problems)
-        context.onWarning?.(`${problem}; using another full snapshot`);
       return state;
     } catch (error) {
-      reached = { index: state.index, revision: state.revision };
-      await state.close();
-      if (!(error instanceof ObjectError)) throw error;
-      problems.push(error.message);
+      const reached = state && { index: state.index, revision: state.revision };
+      await state?.close();
+      if (!(error instanceof ObjectError || error instanceof DecryptionError)) throw error;
+      if (reached !== undefined) this.#reached.set(chain, reached);
+      // The log between earlier snapshots and this one needs the same key.
+      if (error instanceof DecryptionError)
+        for (const other of chain.fulls) if (other.index < full.index) this.#tried.add(other);
+      // A shorter copy is not damaged.
+      if (reached?.index !== chain.end.index || chain === this.#preferred) this.#errors.push(error);
+      return null;
     }
   }
-  if (reached !== null) throw unreachable(problems.join("; "), reached);
-  throw new BackupError(`${problems.join("; ")}; the chain has no earlier restorable point`);
+
+  failure(namesChain: boolean): BackupError {
+    const keyError = this.#errors.find((error) => error instanceof DecryptionError);
+    if (keyError !== undefined) return keyError;
+    const denied = this.#preferred.unreadable.slice(-1).map(({ error }) => error);
+    const reason = [...new Set([...this.#errors, ...denied].map(({ message }) => message))].join(
+      "; ",
+    );
+    const [best] = [...this.#reached].sort(([, a], [, b]) => b.index - a.index);
+    if (best === undefined)
+      return new BackupError(`${reason}; the chain has no earlier restorable point`);
+    return unreachable(reason, best[1], namesChain ? best[0].name : "");
+  }
 }
 
 /** @throws ObjectError */
@@ -94,7 +188,7 @@ export async function applySegments(
   { archive, onProgress, onWarning }: ReplayContext,
   chain: UsableChain,
   state: ReplayState,
-  stop: RestorePoint["stop"],
+  stop: Stop,
 ): Promise<void> {
   const isDone = (): boolean => state[stop.kind] >= stop.value;
   const start = state[stop.kind];
@@ -111,7 +205,7 @@ export async function applySegments(
     const segment = await orObjectError(archive.segment(name));
     if (segment instanceof ObjectError) {
       // A second writer may have archived the same entries.
-      problem ??= segment;
+      if (problem === null || segment instanceof UnreadableError) problem = segment;
       continue;
     }
     if (problem !== null) onWarning?.(`${problem.message}; using ${name}`);
@@ -120,6 +214,8 @@ export async function applySegments(
     await state.apply(entries, segment.header.applySettings, isDone);
   }
   if (isDone()) return;
-  const gap = { first: state.index + 1, last: Math.max(gapEnd, state.index + 1) };
+  // The missing segment may start before the snapshot. `list` and `verify` name it in the same way.
+  const first = gapsOf(chain).find(({ last }) => last > state.index)?.first ?? state.index + 1;
+  const gap = { first, last: Math.max(gapEnd, state.index + 1) };
   throw problem ?? new ObjectError(gapName(chain, gap), "is missing or has expired");
 }

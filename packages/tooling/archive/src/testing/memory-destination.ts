@@ -1,12 +1,14 @@
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { type Destination, openSource, type Source } from "../destination/destination.ts";
+import { UnreadableError } from "../errors.ts";
 
 export class MemoryDestination implements Destination {
   readonly url = "memory:";
   readonly objects = new Map<string, Buffer>();
   /** Names to omit from the listing, to simulate an eventually consistent server. */
   readonly unlisted = new Set<string>();
+  readonly unreadable = new Set<string>();
 
   async list() {
     return [...this.objects]
@@ -15,6 +17,7 @@ export class MemoryDestination implements Destination {
   }
 
   async read(name: string, offset: number, length: number) {
+    if (this.unreadable.has(name)) throw new UnreadableError(name, "403");
     return this.objects.get(name)?.subarray(offset, offset + length) ?? null;
   }
 

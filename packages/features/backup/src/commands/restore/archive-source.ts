@@ -3,13 +3,14 @@
 import {
   type Archive,
   BackupError,
+  type Chain,
   clusterOf,
   describeSource,
-  findRestorePoint,
   isUsable,
   MissingIdentityError,
   newestSuccessor,
   type OfflineStore,
+  pointIn,
   problemsOf,
   progressOf,
   replayTo,
@@ -39,10 +40,13 @@ export async function withArchiveSource(
   await withReplayContext(session, archive, async (context) => {
     let replayed: OfflineStore | undefined;
     let state: SourceState | undefined;
+    // The replay can fall back to a copy of the chain.
+    const fields = { chain: chain.name, warning };
     let closeView = (): void => {};
     const replay = async (): Promise<SourceState> => {
       if (state !== undefined) return state;
       replayed = await replayTo(context, point);
+      fields.chain = replayed.full.chain;
       session.signal.throwIfAborted();
       const { store, backend } = replayed;
       const view = backend.openView();
@@ -55,7 +59,7 @@ export async function withArchiveSource(
       await body({
         kind: "archive",
         description: describeSource(archive, point),
-        fields: { chain: chain.name, warning },
+        fields,
         selection: { [stop.kind]: stop.value },
         newRevision: Math.max(...chains.map(({ end }) => end?.revision ?? 0)) + REVISION_MARGIN,
         clusterId: BigInt(`0x${clusterOf(chain)}`),
@@ -63,7 +67,7 @@ export async function withArchiveSource(
         async newestMembers() {
           if (newest === chain && stop.kind === "index" && stop.value === chain.end.index)
             return (await replay()).store.members.list;
-          const end = await findRestorePoint(archive, chains, { kind: "latest" }, newest.name);
+          const end = pointIn(archive, chains, newest, { kind: "index", value: newest.end.index });
           try {
             return await withState(session, archive, end, async ({ store }) => store.members.list);
           } catch (error) {
@@ -80,15 +84,24 @@ export async function withArchiveSource(
             if (!(error instanceof MissingIdentityError)) throw error;
           }
           const checks = { archive, onProgress: progressOf(session) };
-          const checked = await withCheckedObjects(checks, chain, session.terminal.wallMs());
-          const [problem] = problemsOf(checked);
+          const problemOf = async (one: Chain) =>
+            problemsOf(await withCheckedObjects(checks, one, session.terminal.wallMs()))[0];
+          const problem = await problemOf(chain);
           if (problem === undefined) return false;
+          for (const copy of await point.findCopies()) {
+            const hasTarget =
+              copy.fulls[0][stop.kind] <= stop.value && stop.value <= copy.end[stop.kind];
+            if (!hasTarget || (await problemOf(copy)) !== undefined) continue;
+            session.note(`Warning: ${problem}; using chain ${copy.name}`);
+            fields.chain = copy.name;
+            return false;
+          }
           throw new BackupError(
             `${problem}; pass --backup-age-identity-file to check whether this affects the restore`,
           );
         },
         repetition: (index, revisionFlag) => [
-          `  --chain ${chain.name} --index ${index} ${revisionFlag}`,
+          `  --chain ${fields.chain} --index ${index} ${revisionFlag}`,
           ...(archive.destination.url.startsWith("file:") ? [COPY_ADVICE] : []),
         ],
       });

@@ -1,50 +1,28 @@
 /** Reads the simulated archive as the `kvorum backup` commands do, and compares it with the history. */
 
 import assert from "node:assert/strict";
-import {
-  Archive,
-  BackupError,
-  type Chain,
-  findRestorePoint,
-  parseName,
-  replayTo,
-  summarize,
-  type Target,
-} from "@kvorum/archive";
+import { type Archive, BackupError, findRestorePoint, parseName, summarize } from "@kvorum/archive";
 import { messageOf } from "@kvorum/base";
 import { HEARTBEAT_INTERVALS } from "../../limits.ts";
 import type { MemberBackupStatus } from "../../writer/status.ts";
 import type { ModelCluster } from "./cluster.ts";
-import { loadModel } from "./model-state.ts";
+import { Reader } from "./reader.ts";
 
 /** How far `--time` may be off: the delay of a mark, and clock steps and partitions too short to detect. */
 const TIME_SLACK_MS = 4500;
 
 export class Checks {
-  /** Objects with a changed bit. Only verification can find them, so `list` may still offer them. */
-  readonly corrupted = new Set<string>();
   readonly #cluster: ModelCluster;
   readonly #archive: Archive;
   /** The objects that each successful restore has read. It is repeated only if one of them changes. */
   readonly #restored = new Map<string, Map<string, Buffer | undefined>>();
-  #reads = new Map<string, Buffer | undefined>();
+  readonly #reader: Reader;
 
   constructor(cluster: ModelCluster) {
     this.#cluster = cluster;
     const { store, world } = cluster;
-    this.#archive = new Archive({
-      url: "sim:",
-      list: async () =>
-        [...store.objects].map(([name, { length }]) => ({ name, sizeBytes: length })),
-      read: async (name, offset, length) => {
-        const bytes = store.objects.get(name);
-        this.#reads.set(name, bytes);
-        return bytes?.subarray(offset, offset + length) ?? null;
-      },
-      create: () => assert.fail("a reader must not write"),
-      remove: () => assert.fail("a reader must not write"),
-      close() {},
-    });
+    this.#reader = new Reader(cluster);
+    this.#archive = this.#reader.archive;
     store.onRemove = (name) => {
       const parsed = parseName(name);
       if (parsed?.kind !== "segment" && parsed?.kind !== "manifest") return;
@@ -63,7 +41,13 @@ export class Checks {
       .flatMap(({ backups }) => backups?.status() ?? [])
       .filter(({ role }) => role === "writer");
     const isOk = ({ healthy, errors, chain }: MemberBackupStatus) =>
-      healthy && chain !== null && Object.keys(errors).length === 0;
+      healthy &&
+      chain !== null &&
+      Object.entries(errors).every(
+        // Retention reports the chains that it keeps because of an unreadable object.
+        ([operation, message]) =>
+          operation === "retention" && /^kept .* is unreadable/.test(message),
+      );
     return writers.length > 0 && writers.every(isOk) ? writers : null;
   }
 
@@ -83,15 +67,18 @@ export class Checks {
             const reads = this.#restored.get(key);
             if (reads && [...reads].every(([object, bytes]) => objects.get(object) === bytes))
               continue;
-            this.#reads = new Map();
+            this.#reader.reads = new Map();
             try {
-              assert.equal((await this.#restore(chains, { kind, value }, name))[kind], value);
-              this.#restored.set(key, this.#reads);
+              assert.equal(
+                (await this.#reader.restore(chains, { kind, value }, name))[kind],
+                value,
+              );
+              this.#restored.set(key, this.#reader.reads);
             } catch (error) {
               if (this.#isUndetected(error)) continue;
               throw new Error(`offered point: ${key}: ${messageOf(error)}`);
             } finally {
-              this.#reads = new Map();
+              this.#reader.reads = new Map();
             }
           }
         }
@@ -118,26 +105,31 @@ export class Checks {
         `hole: the list does not report index ${index}`,
       );
       assert.ok(
-        this.okWriters()!.some((writer) => writer.holes.length > 0),
+        // A writer cannot find a hole after a chain that it cannot read, and reports that chain instead.
+        this.okWriters()!.some(({ holes, unreadable }) => holes.length > 0 || unreadable),
         `hole: no status reports index ${index}`,
       );
     }
   }
 
   #isUndetected(error: unknown): boolean {
-    const isCorrupt = [...this.#reads.keys()].some((name) => this.corrupted.has(name));
+    const isCorrupt = [...this.#reader.reads.keys()].some((name) =>
+      this.#cluster.corrupted.has(name),
+    );
     return error instanceof BackupError && isCorrupt;
   }
 
   /** Checks that a restore without a target reaches `index`. */
   async checkLatest(label: string, index: number, chain: string): Promise<void> {
     const chains = await this.#archive.chains();
-    const state = await this.#restore(chains, { kind: "latest" }, chain).catch((error: unknown) => {
-      // An unreadable chain could be the newest one, so the operator must confirm the other.
-      const [, older] = /is corrupt.*use --chain (\S+)$/.exec(messageOf(error)) ?? [];
-      if (older !== undefined) return this.#restore(chains, { kind: "latest" }, older);
-      throw new Error(`${label}: ${messageOf(error)}`);
-    });
+    const state = await this.#reader
+      .restore(chains, { kind: "latest" }, chain)
+      .catch((error: unknown) => {
+        // An unreadable chain could be the newest one, so the operator must confirm the other.
+        const [, older] = /is corrupt.*use --chain (\S+)$/.exec(messageOf(error)) ?? [];
+        if (older !== undefined) return this.#reader.restore(chains, { kind: "latest" }, older);
+        throw new Error(`${label}: ${messageOf(error)}`);
+      });
     assert.ok(state.index >= index, `${label}: the archive ends at ${state.index}, not ${index}`);
   }
 
@@ -173,14 +165,5 @@ export class Checks {
     const seconds = (value - world.time.wallStartMs) / 1000;
     assert.ok(isRight, `--time: ${seconds} selected index ${point.stop.value}`);
     return true;
-  }
-
-  async #restore(chains: readonly Chain[], target: Target, chain: string) {
-    const archive = this.#archive;
-    const point = await findRestorePoint(archive, chains, target, chain);
-    const state = await replayTo({ archive, load: loadModel, workDirectory: "" }, point);
-    const { revision, hash } = this.#cluster.history[state.index]!.state;
-    assert.deepEqual([state.revision, state.digest().hashKv], [revision, hash]);
-    return state;
   }
 }

@@ -32,6 +32,10 @@ export class ModelCluster {
   /** Stretches the members' polling, so that a run of months stays short. */
   minPollMs = 0;
   readonly store: FaultyObjectStore;
+  /** Objects with changed bytes. Only verification can find them, so `list` may still offer them. */
+  readonly corrupted = new Set<string>();
+  /** Objects for which the store responds with 403. */
+  readonly unreadable = new Set<string>();
   readonly members: readonly ModelMember[];
   /** The committed log by index, with the resulting state and the true time of the commit. */
   readonly history: { entry: raftpb.Entry; state: ModelState; timeMs: number }[];
@@ -59,6 +63,31 @@ export class ModelCluster {
     this.#commit(etcdserverpb.encodeInternalRaftRequest(request));
   }
 
+  /** Commits a login, which changes no stored data and is archived as an empty entry. */
+  login(): void {
+    if (this.leader === null) return;
+    const request = {
+      header: { ID: BigInt(this.history.length) },
+      authenticate: { name: "root", simpleToken: "token" },
+    };
+    this.#commit(etcdserverpb.encodeInternalRaftRequest(request), false);
+  }
+
+  corrupt(name: string): void {
+    this.corrupted.add(name);
+    this.store.corrupt(name);
+  }
+
+  truncate(name: string): void {
+    this.corrupted.add(name);
+    this.store.truncate(name);
+  }
+
+  deny(name: string): void {
+    this.world.note(`store: denies ${name}`);
+    this.unreadable.add(name);
+  }
+
   /** Call it after a member has started, stopped, or lost or regained its network. */
   elect(): void {
     const connected = this.members.filter((member) => member.isConnected);
@@ -73,9 +102,9 @@ export class ModelCluster {
     for (const member of this.members) member.follow();
   }
 
-  #commit(Data: Uint8Array | null): void {
+  #commit(Data: Uint8Array | null, isWrite = true): void {
     const entry = { Index: this.history.length, Term: this.#term, Type: 0, Data };
-    const state = applyEntry(this.history.at(-1)!.state, Data);
+    const state = applyEntry(this.history.at(-1)!.state, isWrite ? Data : null);
     this.history.push({ entry, state, timeMs: this.world.nowMs });
     for (const member of this.members) member.follow();
   }
@@ -118,7 +147,7 @@ export class ModelMember {
 
   start(): void {
     if (this.process !== null) return;
-    const { settings, store, world } = this.#cluster;
+    const { settings, world } = this.#cluster;
     const process = this.host.spawn();
     world.note(`${process.name}: starting`);
     this.process = process;
@@ -136,7 +165,7 @@ export class ModelMember {
     this.#stop = stop;
     const run = async (): Promise<void> => {
       const backups = await startBackups(host, settings, (member) =>
-        startArchiver(process, store, member),
+        startArchiver(process, this.#cluster, member),
       );
       // A member serves clients once it has caught up with a leader.
       while (!this.#hasLeader) await process.sleep(500);

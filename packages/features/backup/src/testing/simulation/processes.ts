@@ -1,7 +1,13 @@
 /** Runs the archiver and its jobs as simulated processes. */
 
 import { EventEmitter } from "node:events";
-import { Archive, BackupError, type Destination, openSource } from "@kvorum/archive";
+import {
+  Archive,
+  BackupError,
+  type Destination,
+  openSource,
+  UnreadableError,
+} from "@kvorum/archive";
 import type { FaultyObjectStore, SimulatedProcess } from "@kvorum/testkit/faults";
 import { openArchiver } from "../../writer/archiver.ts";
 import type { BackupProcess } from "../../writer/child-process.ts";
@@ -38,7 +44,7 @@ function fork<Calls, ParentCalls>(
 
 export function startArchiver(
   member: SimulatedProcess,
-  store: FaultyObjectStore,
+  { store, unreadable }: { store: FaultyObjectStore; unreadable: ReadonlySet<string> },
   handlers: MemberCalls,
 ): BackupProcess<ArchiverCalls> {
   const { random } = member.world;
@@ -49,7 +55,12 @@ export function startArchiver(
       const client = store.connect(process);
       const create: Destination["create"] = (name, source) =>
         client.create(name, openSource(source));
-      return new Archive({ ...client, create, url: "sim:", close() {} });
+      const read: Destination["read"] = async (name, offset, length) => {
+        const bytes = await client.read(name, offset, length);
+        if (bytes !== null && unreadable.has(name)) throw new UnreadableError(name, "403");
+        return bytes;
+      };
+      return new Archive({ ...client, create, read, url: "sim:", close() {} });
     },
   });
   let spooled = "";

@@ -6,6 +6,8 @@ import type { FaultWorld } from "@kvorum/testkit/faults";
 import type { BackupSettings } from "../../writer/protocol.ts";
 import { Checks } from "./checks.ts";
 import { ModelCluster } from "./cluster.ts";
+import { checkDetection, HARMS } from "./detection.ts";
+import { checkSelection, randomTargets } from "./selection.ts";
 
 const SEGMENT_MS = 2000;
 const FULL_MS = 20_000;
@@ -13,6 +15,8 @@ const RETENTION_MS = 50_000;
 const FAULTS_MS = 100_000;
 /** Long enough for the writer's periodic check of the listing, and for a repair. */
 const RECOVERY_MS = 100_000;
+/** How much longer than other faults a long absence lasts. */
+const ABSENCE_MS = 19_000;
 const HOUR_MS = 3_600_000;
 
 export const SETTINGS: BackupSettings = {
@@ -27,7 +31,7 @@ export const SETTINGS: BackupSettings = {
   identityFile: "",
 };
 
-type Inject = (cluster: ModelCluster, checks: Checks) => (() => void) | undefined;
+type Inject = (cluster: ModelCluster) => (() => void) | undefined;
 
 const anyMember = ({ world, members }: ModelCluster) => world.random.pick(members);
 /** Prefers a writer, because most faults of a standby have no effect. */
@@ -52,6 +56,11 @@ const FAULTS = {
     const member = victim(cluster);
     const stopped = member.stop();
     return () => void stopped.then(() => member.start());
+  },
+  "long absence"(cluster) {
+    const member = victim(cluster);
+    void member.stop();
+    return () => void cluster.world.time.after(ABSENCE_MS, () => member.start());
   },
   "archiver crash": (cluster) => void victim(cluster).process?.children[0]?.kill(),
   partition: (cluster) => victim(cluster).partition(),
@@ -81,12 +90,12 @@ const FAULTS = {
   "lagging listing": ({ store }) => store.lagListing(),
   "missing mount": ({ store }) => store.unmount(),
   "lost object": (cluster) => withObject(cluster, (name) => cluster.store.lose(name)),
-  "corrupt object": (cluster, checks) =>
-    withObject(cluster, (name) => {
-      if (cluster.settings.verifyIntervalMs === 0) return;
-      checks.corrupted.add(name);
-      cluster.store.corrupt(name);
-    }),
+  // Without verification, only damage to the newest object is found. `checkDetection` covers that.
+  "corrupt object": (cluster) =>
+    withObject(cluster, (name) => cluster.settings.verifyIntervalMs > 0 && cluster.corrupt(name)),
+  "truncated object": (cluster) =>
+    withObject(cluster, (name) => cluster.settings.verifyIntervalMs > 0 && cluster.truncate(name)),
+  "unreadable object": (cluster) => withObject(cluster, (name) => cluster.deny(name)),
   "backup now"({ members, world }) {
     for (const { backups, host } of members.filter(() => world.random.chance(3, 4))) {
       world.note(`${host.name}: backup now`);
@@ -102,10 +111,12 @@ export type Fault = keyof typeof FAULTS;
 export async function simulateBackups(world: FaultWorld, faults?: readonly Fault[]): Promise<void> {
   const { random } = world;
   const selected = faults ?? (Object.keys(FAULTS) as Fault[]).filter(() => random.chance(2, 5));
-  const isShared = random.chance(4, 5);
+  // With S3, one member writes for the cluster. In a shared directory, each member writes a copy.
+  const isS3 = random.chance(3, 5);
+  const loginShare = random.pick([0, 1, 3]);
   const settings: BackupSettings = {
     ...SETTINGS,
-    location: parseLocation(isShared ? "s3://bucket" : "/backups"),
+    location: parseLocation(isS3 ? "s3://bucket" : "/backups"),
     retentionMs: random.pick([RETENTION_MS, HOUR_MS]),
     keepDaily: random.below(2),
     verifyIntervalMs: random.pick([0, 40_000]),
@@ -115,10 +126,11 @@ export async function simulateBackups(world: FaultWorld, faults?: readonly Fault
   cluster.keepsWholeLog = random.chance(1, 4);
   const checks = new Checks(cluster);
   const startMs = world.nowMs;
-  const chainOf = ({ chain }: { chain: string | null }) => (isShared ? "" : chain!);
+  const chainOf = ({ chain }: { chain: string | null }) => (isS3 ? "" : chain!);
   const checkWhile = async (durationMs: number, stepMs: number): Promise<void> => {
     for (const endMs = world.nowMs + durationMs; world.nowMs < endMs; ) {
       await world.run(world.between([1, 2 * stepMs]));
+      if (random.chance(1, 4)) await checkSelection(cluster, randomTargets(cluster));
       const writers = checks.okWriters();
       if (writers === null) continue;
       await checks.checkOfferedPoints();
@@ -128,13 +140,14 @@ export async function simulateBackups(world: FaultWorld, faults?: readonly Fault
   for (const member of cluster.members) member.start();
 
   // Faults, while the cluster alternates between writes and idle periods.
-  const write = () => world.every([10, 4000], () => cluster.write());
+  const request = () => (random.chance(loginShare, 5) ? cluster.login() : cluster.write());
+  const write = () => world.every([10, 4000], request);
   const heals = [
     world.recur({ pause: [0, 25_000], duration: [2000, 30_000] }, write),
     ...selected.map((fault) =>
       world.recur(
         { pause: [2000, 50_000], duration: [500, 20_000] },
-        () => (FAULTS[fault] as Inject)(cluster, checks) ?? (() => {}),
+        () => (FAULTS[fault] as Inject)(cluster) ?? (() => {}),
       ),
     ),
   ];
@@ -157,8 +170,12 @@ export async function simulateBackups(world: FaultWorld, faults?: readonly Fault
     const has = (...names: Fault[]) => names.some((name) => selected.includes(name));
     // To a member that has just started, a missing mount looks like a new archive.
     const mayLoseLog =
-      has("full backlog", "lost object") || (has("missing mount") && has("crash", "restart"));
-    await checks.checkCompleteness(has("corrupt object") || (mayLoseLog && !cluster.keepsWholeLog));
+      has("full backlog", "lost object") ||
+      (has("missing mount") && has("crash", "restart", "long absence"));
+    await checks.checkCompleteness(
+      has("corrupt object", "truncated object", "unreadable object") ||
+        (mayLoseLog && !cluster.keepsWholeLog),
+    );
   }
 
   // Full snapshots continue, and times select states again.
@@ -173,10 +190,16 @@ export async function simulateBackups(world: FaultWorld, faults?: readonly Fault
   }
   await checks.checkOfferedPoints();
 
+  // New damage ends "ok" in time, and is repaired.
+  stopWriting();
+  if (random.chance(1, 2)) {
+    await checkDetection(cluster, random.pick(HARMS));
+    await world.run(10 * SEGMENT_MS);
+  }
+
   // Each member archives what it has applied before it exits.
   const running = [...cluster.members];
-  stopWriting();
-  stopWriting = world.every([10, 500], () => cluster.write());
+  stopWriting = world.every([10, 500], request);
   while (running.length > 0) {
     const [member] = running.splice(random.below(running.length), 1);
     const { appliedIndex, backups } = member!;
@@ -186,4 +209,13 @@ export async function simulateBackups(world: FaultWorld, faults?: readonly Fault
     await world.run(world.between([0, 3000]));
   }
   stopWriting();
+
+  // No member remains to repair the archive.
+  for (let round = 0; round < 3; round++) {
+    await checkSelection(cluster, randomTargets(cluster));
+    withObject(cluster, (name) =>
+      cluster[random.pick(["corrupt", "truncate", "deny"] as const)](name),
+    );
+  }
+  await checkSelection(cluster, randomTargets(cluster));
 }

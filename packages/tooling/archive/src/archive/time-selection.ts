@@ -1,0 +1,77 @@
+/**
+ * Decides which copy's clock converts a time to an index. Members record slightly different times,
+ * so every host must consult the same copy, even if some objects are unreadable for one of them.
+ */
+
+import { BackupError } from "../errors.ts";
+import { chainStartMs } from "../format/names.ts";
+import type { Archive } from "./archive.ts";
+import {
+  byReach,
+  type Chain,
+  isUsable,
+  mayShareLog,
+  startMsOf,
+  type UsableChain,
+} from "./chains.ts";
+import { Copies } from "./copies.ts";
+import { iso, type Reading, readingAt } from "./timeline.ts";
+
+type Choice = Reading & { readonly chain: UsableChain };
+
+/**
+ * Returns the reading of the first chain whose writer observed the time, or else the one with the
+ * highest index. The caller must prove that the `matching` chains are copies.
+ */
+export async function selectReading(
+  archive: Archive,
+  chains: readonly Chain[],
+  matching: readonly UsableChain[],
+  timeMs: number,
+): Promise<Choice> {
+  let best: Choice | undefined;
+  /** Objects that could select another index than `index`. */
+  const denials: { error: BackupError; index: number | null }[] = [];
+  for (const chain of chains.toSorted(byReach)) {
+    const isMatching = matching.some((one) => one === chain);
+    if (best?.warning === null && best.error === null) break;
+    if (!isUsable(chain) || startMsOf(chain) > timeMs) {
+      const [start] = chain.unreadable;
+      const startMs = chainStartMs(chain.name);
+      const isHidden =
+        start?.kind === "manifest" && start.first < (chain.fulls[0]?.index ?? Infinity);
+      const isRelated =
+        (best !== undefined && startMs > best.point.timeMs) ||
+        (chain.lastIndex > (best?.point.index ?? 0) &&
+          matching.some((one) => mayShareLog(chain, one)));
+      if (isHidden && startMs <= timeMs && isRelated)
+        denials.push({ error: start.error, index: null });
+      continue;
+    }
+    if (!isMatching) {
+      // The chain has ended, but its writer may have seen more than one that was down at the time.
+      if (chain.lastIndex < (best?.point.index ?? 0)) continue;
+      if (!matching.some((one) => mayShareLog(chain, one))) continue;
+    }
+    const reading = await readingAt(archive, chain, timeMs);
+    const { index } = reading.point;
+    if (reading.denial !== null) denials.push(reading.denial);
+    if (best !== undefined && !isBetter(reading, best)) continue;
+    const proof = isMatching
+      ? "same"
+      : await new Copies(archive, { kind: "index", value: index }).add(...matching, chain);
+    if (proof === "same") best = { ...reading, chain };
+    else if (proof instanceof BackupError) denials.push({ error: proof, index });
+  }
+  const { chain, point } = best!;
+  const denial = denials.find(({ index }) => index !== point.index);
+  if (denial === undefined) return best!;
+  const message = `${denial.error.message}; without it, the state at ${iso(timeMs)} is unknown. For the closest known state, use --index ${point.index} --chain ${chain.name}`;
+  return { ...best!, error: new BackupError(message) };
+}
+
+function isBetter({ point, warning, error }: Reading, best: Reading): boolean {
+  if (error === null && warning === null) return true;
+  if (point.index !== best.point.index) return point.index > best.point.index;
+  return error === null && best.error !== null;
+}
