@@ -312,7 +312,7 @@ async function serve(
     }
     routeClients(logger, listeners, http2, edges);
     extensions.setReady();
-    const onFullCollection = (): void => metrics.fullCollections.increment();
+    const onFullCollection = (): void => startup.metrics.fullCollections.increment();
     stops.components.defer(
       watchLoop(member.loopHolds, { ...ports, files: linuxFiles, onFullCollection }),
     );
