@@ -97,7 +97,7 @@ function entries(parent, parentName, depth = 1) {
 }
 
 /** A link replaces this many rows or more, if an earlier command on the page has the same ones. */
-const MIN_SHARED_FLAGS = 4;
+const MIN_SHARED_FLAGS = 7;
 
 const flagsOf = ({ groupFlags = [], flags = [] }) => [...groupFlags, ...flags].map(describeFlag);
 
