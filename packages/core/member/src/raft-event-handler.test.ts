@@ -58,7 +58,7 @@ test("a leader promotes its lessor once per term, even if more empty entries fol
   assert.equal(startsCount, 2);
 });
 
-function loggingReactions(): { reactions: RaftEventHandler; lines: readonly string[] } {
+function loggingReactions(changes = {}): { reactions: RaftEventHandler; lines: readonly string[] } {
   const { log, lines } = recordLog();
   const ignore = (): void => {};
   const parts = {
@@ -73,6 +73,7 @@ function loggingReactions(): { reactions: RaftEventHandler; lines: readonly stri
     leases: { leaderChanged: ignore },
     duties: { publication: { check: ignore } },
     background: { snapshots: { afterSync: ignore } },
+    ...changes,
   };
   const metrics = { walWriteDuration: { observe: ignore }, walFsyncDuration: { observe: ignore } };
   const reactions = new RaftEventHandler(
@@ -90,6 +91,23 @@ test("leader changes are logged with etcd's messages", () => {
     "info: raft.node: a changed leader from b to c at term 2",
     "info: raft.node: a lost leader c at term 2",
   ]);
+});
+
+test("only a learner assumes a transfer, and only if its leader was not lost", () => {
+  for (const [isLearner, isRecent, expected] of [
+    [true, false, [1]],
+    [true, true, []],
+    [false, false, []],
+  ] as const) {
+    const terms: number[] = [];
+    const { reactions } = loggingReactions({
+      node: { term: 2, isLearner },
+      failover: { isRecent },
+      waiters: { markTransferred: (term: number) => terms.push(term) },
+    });
+    reactions.leaderChanged(0xbn);
+    assert.deepEqual(terms, expected);
+  }
 });
 
 test("a WAL sync that takes more than a second is logged", () => {

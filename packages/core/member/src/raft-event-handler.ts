@@ -125,11 +125,13 @@ export class RaftEventHandler implements EffectLoopEvents {
   // Leaders ----------------------------------------------------------------------------------
 
   leaderChanged(leaderId: bigint): void {
-    const { duties, failover, leadership, leases, store, transfer } = this.#parts;
+    const { duties, failover, leadership, leases, node, store, transfer, waiters } = this.#parts;
     const wasLeader = leadership.isLeader;
     // Unbound proposals survive a leadership transfer, because the old leader relays them.
     const isLost = wasLeader || leadership.hasLeaderTimedOut || failover.isRecent;
     if (this.#leaderId !== 0n && isLost) this.#markOrphaned();
+    // A learner receives no vote request, so it assumes a transfer if the last leader was responsive.
+    if (node.isLearner && !isLost) waiters.markTransferred(node.term - 1, false);
     this.#logLeaderChange(leaderId);
     leadership.leaderChanged(leaderId);
     this.#updateHold();

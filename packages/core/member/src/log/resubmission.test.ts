@@ -123,6 +123,7 @@ test("a leadership transfer does not resubmit the write of a client that may hav
 const ELECTIONS: [string, boolean, (fixture: ReturnType<typeof setUp>) => unknown][] = [
   ["an election that it missed", false, () => {}],
   ["an ordinary vote request", false, ({ receive }) => receive(MessageType.MsgVote, 2)],
+  ["a heartbeat", false, ({ receive }) => receive(MessageType.MsgHeartbeat, 1)],
   ["a transfer to it", true, ({ receive }) => receive(MessageType.MsgTimeoutNow, 1)],
   [
     "a stale transfer to it",
