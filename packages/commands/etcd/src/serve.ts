@@ -28,6 +28,7 @@ import { exitAfterFailure } from "./process/failure-exit.ts";
 import { collectStartGarbage } from "./process/first-collection.ts";
 import { releaseFreeMemory } from "./process/free-memory.ts";
 import { fitHeapToLoad } from "./process/heap-growth.ts";
+import { watchMemoryPressure } from "./process/memory-pressure.ts";
 import { applyNiceness } from "./process/priority.ts";
 import { standardStreams } from "./process/standard-streams.ts";
 import { describeStartupFailure } from "./process/startup-failure.ts";
@@ -135,6 +136,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
   manager.ready();
   optimizeEarly(v8);
   releaseFreeMemory(log);
+  watchMemoryPressure(v8, log);
   const error = await server.failure;
   if (error instanceof MemberRemoved) {
     await stop(server);

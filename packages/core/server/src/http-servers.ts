@@ -10,6 +10,7 @@ import type { GrpcRoutes } from "@kvorum/http2";
 import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
 import type { ServerConfig } from "./config/server-config.ts";
 import { Gateway } from "./gateway/gateway.ts";
+import { gatewayLimits } from "./gateway/limits.ts";
 import { GatewayWebSockets } from "./gateway/web-socket.ts";
 import type { AccessRules } from "./http/access-layer.ts";
 import { type ProcessView, respondDebugVars } from "./http/debug-vars.ts";
@@ -21,13 +22,15 @@ import {
   peerFrontend,
 } from "./http/frontends.ts";
 import { type HealthCheck, HealthEndpoints } from "./http/health.ts";
+import { evictionReporter, HttpBuffers } from "./http/http-buffers.ts";
 import { HttpEndpoint } from "./http/http-endpoint.ts";
-import { MAX_QUEUED_OUTPUT_BYTES } from "./http/limits.ts";
+import { MAX_BODY_BYTES, MAX_QUEUED_OUTPUT_BYTES } from "./http/limits.ts";
 import type { MemberProbe } from "./http/member-probe.ts";
 import { MetricsEndpoint } from "./http/metrics-endpoint.ts";
 import { chargingReadTime } from "./http/read-time.ts";
 import type { RouteHandler, RouteTable } from "./http/route-table.ts";
 import { respondVersion } from "./http/version-response.ts";
+import { processMemoryLimit } from "./memory/memory-limit.ts";
 import type { ServerMetrics } from "./metrics/families.ts";
 import { CallLog } from "./services/slow-calls.ts";
 
@@ -45,6 +48,7 @@ export interface HttpEdgesOptions {
     | "corsOrigins"
     | "clientTls"
   >;
+  readonly buffers: HttpBuffers;
   readonly probe: MemberProbe;
   readonly routes: GrpcRoutes;
   readonly registry: MetricsRegistry;
@@ -81,8 +85,25 @@ export interface HttpServers {
   readonly gateway: Gateway | null;
 }
 
+export function createHttpBuffers({
+  config,
+  metrics,
+  log,
+  clock,
+  timers,
+}: Pick<HttpEdgesOptions, "config" | "metrics" | "log" | "clock" | "timers">): HttpBuffers {
+  const maxReceiveMessageBytes = config.maxRequestBytes + REQUEST_OVERHEAD_BYTES;
+  const { maxJsonValueBytes } = gatewayLimits({ maxReceiveMessageBytes });
+  return new HttpBuffers({
+    timers,
+    limitBytes: processMemoryLimit(),
+    largestBodyBytes: Math.max(MAX_BODY_BYTES, maxJsonValueBytes),
+    onEvicted: evictionReporter(metrics.httpEvictions, log, clock),
+  });
+}
+
 export function createHttpEdges(options: HttpEdgesOptions): HttpServers {
-  const { config, probe, log } = options;
+  const { buffers, config, probe, log } = options;
   const handlerFailed = (error: unknown): void => {
     log.error("HTTP handler failed", { error: error instanceof Error ? error : String(error) });
   };
@@ -123,17 +144,20 @@ export function createHttpEdges(options: HttpEdgesOptions): HttpServers {
       handler: chargingReadTime(clientHandler, options),
       upgrade,
       handlerFailed,
+      buffers,
     }),
     metrics: new HttpEndpoint({
       handler: metricsFrontend({ health, metrics }),
       upgrade: null,
       handlerFailed,
+      buffers,
     }),
     peer: new HttpEndpoint({
       handler: peerFrontend({ probe }),
       direct: options.peer,
       upgrade: null,
       handlerFailed,
+      buffers,
     }),
     clientHandler,
     gateway,
@@ -146,6 +170,7 @@ function createGateway(options: HttpEdgesOptions, trustsCertificates: boolean): 
   return new Gateway({
     routes,
     trustsCertificates,
+    buffers: options.buffers,
     limits: { maxReceiveMessageBytes: config.maxRequestBytes + REQUEST_OVERHEAD_BYTES },
     clock,
     timers,

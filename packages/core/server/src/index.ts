@@ -21,6 +21,7 @@ export { NodeExchange } from "./http/node-exchange.ts";
 export { plainError } from "./http/plain-response.ts";
 export { ClientListener } from "./listeners/client-listener.ts";
 export { UNLIMITED_HEAP } from "./memory/heap-budget.ts";
+export { cgroupMemoryLimit, processMemoryLimit } from "./memory/memory-limit.ts";
 export { nodeOptions, processHeap, v8FlagValue } from "./memory/process-heap.ts";
 export { registerProcessMetrics } from "./metrics/process-metrics.ts";
 export {

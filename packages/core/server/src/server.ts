@@ -43,10 +43,16 @@ import { logSettings } from "./config/settings-log.ts";
 import { ExtensionRuntime } from "./extensions/extension-runtime.ts";
 import { admitKeyOperation } from "./extensions/intercepted-exchange.ts";
 import { clusterFinder } from "./extensions/membership-hooks.ts";
+import type { HttpBuffers } from "./http/http-buffers.ts";
 import { Http2Exchange } from "./http/http2-exchange.ts";
 import { notFound } from "./http/plain-response.ts";
 import { RouteTable } from "./http/route-table.ts";
-import { createHttpEdges, type HttpEdgesOptions, type HttpServers } from "./http-servers.ts";
+import {
+  createHttpBuffers,
+  createHttpEdges,
+  type HttpEdgesOptions,
+  type HttpServers,
+} from "./http-servers.ts";
 import { startInMemory } from "./in-memory.ts";
 import type { ClientListener } from "./listeners/client-listener.ts";
 import { createListeners, type Listeners } from "./listeners/listeners.ts";
@@ -270,6 +276,7 @@ interface Startup extends Foundation {
   readonly registry: MetricsRegistry;
   readonly metrics: ReturnType<typeof createServerMetrics>;
   readonly grpc: GrpcMetrics;
+  readonly httpBuffers: HttpBuffers;
   readonly httpRoutes: RouteTable;
   readonly httpListeners: readonly ClientListener[];
   readonly extensions: ExtensionRuntime;
@@ -349,7 +356,9 @@ function prepareStartup(
   const grpc = new GrpcMetrics(registry, { extensive: config.extensiveMetrics });
   registerProcessMetrics(registry);
   const httpRoutes = new RouteTable();
+  const httpBuffers = createHttpBuffers({ ...ports, config, metrics, log: logger });
   const extensions = new ExtensionRuntime({
+    httpBuffers,
     config,
     logger,
     clock: ports.clock,
@@ -363,6 +372,7 @@ function prepareStartup(
     httpRoutes,
   });
   return {
+    httpBuffers,
     ...foundation,
     config,
     logger,
@@ -448,6 +458,7 @@ function addV2Api(startup: Startup, member: GrpcMember, passwords: Passwords): v
     name: config.name,
     appends: member.appends,
     leaderSinceMs: () => member.replica.leaderSinceMs,
+    httpBuffers: startup.httpBuffers,
     admit: admitKeyOperation,
     passwords,
     logger,
@@ -500,6 +511,7 @@ function createServers(
     metrics,
     grpc,
     httpRoutes,
+    buffers: startup.httpBuffers,
     readinessChecks: extensions.readinessChecks,
     peer: (request, response) =>
       transport.handle(request, response) || requests.handle(request, response),
@@ -645,13 +657,18 @@ function createEdges(
     grpc,
     peer,
     httpRoutes,
+    buffers,
     readinessChecks = [],
-  }: Pick<HttpEdgesOptions, "registry" | "metrics" | "peer" | "httpRoutes" | "readinessChecks"> & {
+  }: Pick<
+    HttpEdgesOptions,
+    "registry" | "metrics" | "peer" | "httpRoutes" | "buffers" | "readinessChecks"
+  > & {
     grpc: GrpcMetrics;
   },
 ): HttpServers {
   return createHttpEdges({
     config,
+    buffers,
     probe: memberProbe(member),
     readinessChecks,
     routes,

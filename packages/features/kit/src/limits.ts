@@ -4,8 +4,11 @@ export const API_PREFIX = "/api/v1";
 
 /**
  * Maximum number of pages that are built concurrently. Further requests wait, which bounds memory.
+ * A memory limit may lower it.
  */
 export const MAX_CONCURRENT_PAGES = 16;
+/** The memory that is reserved for a page whose size is not known yet. */
+export const RESERVED_PAGE_BYTES = 4 << 20;
 /** The largest response of a transaction or another single call. Larger reads must use pages. */
 export const MAX_CALL_RESPONSE_BYTES = 16 << 20;
 /** A response may also hold this many of the largest values: a new and a previous one, plus metadata. */

@@ -7,6 +7,8 @@ export const MAX_PAGE_ITEMS = 10_000;
 export const MAX_SORTED_PAGE_ITEMS = 1000;
 /** A page is cut off only after it reaches this size, so it always has at least one item. */
 export const MAX_PAGE_BYTES = 4 << 20;
+/** A page of keys below this size does not wait for memory. */
+export const SMALL_PAGE_BYTES = 64 << 10;
 
 /**
  * The size factor allowed for JSON bodies, because escapes and base64 make a body larger than the
@@ -29,6 +31,8 @@ export const MAX_UNSENT_BYTES = 256 << 20;
  * joined events.
  */
 export const FEED_COPIES = 3;
+/** A watch message of this size is freed as soon as it has been sent. */
+export const FREED_MESSAGE_BYTES = 64 << 10;
 /** Prefixes in one watch. */
 export const MAX_WATCH_PREFIXES = 16;
 /** A revision that is larger than this is sent as several events. */

@@ -2,6 +2,7 @@
  * Tunes when V8 optimizes the member's functions. See docs/decisions/0010-early-optimisation.md.
  */
 
+import { processMemoryLimit } from "@kvorum/server-core";
 import type { V8Flag, V8Flags } from "./v8-flags.ts";
 
 interface Thresholds {
@@ -34,6 +35,9 @@ const BY_CALLS: Thresholds = {
   ],
 };
 
+/** On a busy host, early compilations queue up and hold up to 85 MiB, which a smaller limit lacks. */
+const MIN_LIMIT_BYTES = 384 << 20;
+
 /** Returns the thresholds for a V8 version as given in `process.versions`. */
 export function thresholdsOf(v8Version: string): Thresholds {
   return Number.parseInt(v8Version, 10) < 12 ? BY_BYTES : BY_CALLS;
@@ -44,6 +48,7 @@ export function thresholdsOf(v8Version: string): Thresholds {
  * need to profile them for long.
  */
 export function optimizeEarly(v8: V8Flags): void {
+  if (processMemoryLimit() < MIN_LIMIT_BYTES) return;
   const { afterMs, flags } = thresholdsOf(process.versions.v8);
   setTimeout(() => {
     for (const flag of flags) v8.set(flag);

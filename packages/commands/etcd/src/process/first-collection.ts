@@ -19,10 +19,16 @@ const MAX_HEAP_BYTES = 32 << 20;
  */
 export function collectStartGarbage(): boolean {
   if (getHeapStatistics().used_heap_size > MAX_HEAP_BYTES) return false;
+  const collect = loadCollector();
+  collect?.();
+  return collect !== undefined;
+}
+
+/** Returns a function that runs a full, blocking garbage collection, if V8 provides one. */
+export function loadCollector(): (() => void) | undefined {
   // `gc` is a global in contexts that are created while this flag is set.
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("globalThis.gc") as (() => void) | undefined;
   setFlagsFromString("--no-expose-gc");
-  collect?.();
-  return collect !== undefined;
+  return collect;
 }

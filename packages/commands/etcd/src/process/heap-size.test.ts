@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { cgroupMemoryLimit } from "@kvorum/server-core";
 import { missingHeapFlags } from "./heap-size.ts";
-import { cgroupMemoryLimit } from "./memory-limit.ts";
 
 const MIB = 2 ** 20;
 const LAUNCHER = ["--max-semi-space-size=64"];

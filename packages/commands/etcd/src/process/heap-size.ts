@@ -7,11 +7,9 @@
  * configured heap.
  */
 
-import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { isAbsolute } from "node:path";
-import { nodeOptions, replaceProcess, v8FlagValue } from "@kvorum/server-core";
-import { cgroupMemoryLimit } from "./memory-limit.ts";
+import { cgroupMemoryLimit, nodeOptions, replaceProcess, v8FlagValue } from "@kvorum/server-core";
 
 const MIB = 2 ** 20;
 /**
@@ -64,7 +62,7 @@ export function missingHeapFlags(limitBytes: number, options: readonly string[])
 export function sizeHeap(): void {
   // Without /proc, `execPath` is only the name under which Node.js was started.
   if (process.platform !== "linux" || !isAbsolute(process.execPath)) return;
-  const limitBytes = cgroupMemoryLimit(readIfPossible);
+  const limitBytes = cgroupMemoryLimit();
   const { old, young } = missingHeapFlags(
     limitBytes < totalmem() ? limitBytes : Number.POSITIVE_INFINITY,
     nodeOptions(),
@@ -88,13 +86,4 @@ function usesInheritedDescriptors(): boolean {
   const settings = Object.entries(process.env).filter(([name]) => name.startsWith("ETCD_"));
   const values = [...process.argv, ...settings.map(([, value]) => value ?? "")];
   return process.send !== undefined || values.some((text) => /\/(dev|self)\/fd\//.test(text));
-}
-
-function readIfPossible(path: string): string | null {
-  try {
-    return readFileSync(path, "latin1");
-  } catch {
-    // Most of the candidate files do not exist, and a sandbox may hide all of them.
-    return null;
-  }
 }

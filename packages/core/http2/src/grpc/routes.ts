@@ -38,6 +38,14 @@ export interface CallContext {
    * so from then on it treats both as a cancellation.
    */
   markDeferred?(): void;
+  /** Whether the transport has the memory for a stream message now. If not, offer it again later. */
+  hasCapacity?(messageBytes: number): boolean;
+  /**
+   * Returns true if the transport lacks the memory for the response to a read. The handler then discards
+   * the response, and `retry` is called once it fits, unless the call has finished. The request's bytes
+   * stay valid until then.
+   */
+  defersResponse?(messageBytes: number, retry: () => void): boolean;
   readonly requester: Requester;
   /** If true, the request must not start, but the caller needs the result if it has already started. */
   readonly isAbandoned?: boolean;

@@ -4,6 +4,7 @@ import type { Timers } from "@kvorum/base";
 import type { Logger } from "@kvorum/telemetry";
 import type { ServerConfig } from "../config/server-config.ts";
 import { bindRejection, isSecureUrl, type ServerUrl } from "../config/server-url.ts";
+import type { HttpBuffers } from "../http/http-buffers.ts";
 import { HttpEndpoint } from "../http/http-endpoint.ts";
 import { plainError } from "../http/plain-response.ts";
 import { parseTarget } from "../http/request-path.ts";
@@ -19,6 +20,7 @@ export interface ExtensionListenerOptions {
   readonly maxConnections: number;
   readonly log: Logger;
   readonly timers: Timers;
+  readonly httpBuffers: HttpBuffers;
   readonly supervisor: Supervisor;
   readonly ready: Promise<void>;
   readonly stopping: AbortSignal;
@@ -47,6 +49,7 @@ export async function listenHttp(
       else handler(exchange, target.path, target.query);
     },
     upgrade: null,
+    buffers: options.httpBuffers,
     handlerFailed: (cause) => supervisor.report("listener", cause),
   });
   stopping.addEventListener("abort", () => {

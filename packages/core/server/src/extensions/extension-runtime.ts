@@ -26,6 +26,7 @@ import type { ServerConfig } from "../config/server-config.ts";
 import { GatewayCall } from "../gateway/gateway-call.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { HealthCheck } from "../http/health.ts";
+import type { HttpBuffers } from "../http/http-buffers.ts";
 import { plainError } from "../http/plain-response.ts";
 import type { RouteHandler, RouteTable } from "../http/route-table.ts";
 import type { GrpcMember, MemberEnvironment } from "../member/grpc-member.ts";
@@ -60,6 +61,7 @@ export interface ExtensionRuntimeOptions {
   readonly logger: Logger;
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly httpBuffers: HttpBuffers;
   readonly lookup: LookupFunction;
   readonly registry: MetricsRegistry;
   readonly failures: Labelled<Counter>;
@@ -287,6 +289,7 @@ export class ExtensionRuntime {
       get failure() {
         return supervisor.failure;
       },
+      httpBuffers: this.#options.httpBuffers,
       metrics: registry,
       log,
       clock,
@@ -319,6 +322,7 @@ function originOf(member: GrpcMember, caller: LocalCaller): LocalCallOrigin {
   return {
     peer,
     admit,
+    hasCapacity: caller.hasCapacity,
     sender: caller.sender,
     requester: caller.sender ?? MEMBER_REQUESTER,
     maxResponseBytes,

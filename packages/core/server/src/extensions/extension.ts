@@ -18,6 +18,7 @@ import type { FlagTable, FlagValues } from "../config/flags.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import type { ServerUrl } from "../config/server-url.ts";
 import type { HttpExchange } from "../http/exchange.ts";
+import type { HttpBuffers } from "../http/http-buffers.ts";
 import type { RouteOptions } from "../http/route-table.ts";
 import type { LocalStream } from "../services/local-call.ts";
 import type { AdminCallHandler } from "./admin-calls.ts";
@@ -109,6 +110,8 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
    * port. Await this method in `start`, so that an unusable URL prevents startup.
    */
   serveHttpOn(urls: readonly ServerUrl[], handler: ExtensionHttpHandler): Promise<void>;
+  /** The memory for requests and responses, which all HTTP APIs of the member share. */
+  readonly httpBuffers: HttpBuffers;
   /**
    * Serves a unary gRPC method with JSON messages, such as `/kvorum.Backup/Status`. If auth is
    * enabled, the caller needs the root role. Must be called in `start`.

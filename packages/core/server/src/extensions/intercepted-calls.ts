@@ -192,6 +192,14 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
     });
   }
 
+  hasCapacity(messageBytes: number): boolean {
+    return this.call.hasCapacity?.(messageBytes) ?? true;
+  }
+
+  defersResponse(messageBytes: number, retry: () => void): boolean {
+    return this.call.defersResponse?.(messageBytes, retry) ?? false;
+  }
+
   onDrain(callback: () => void): void {
     this.call.onDrain(callback);
   }

@@ -39,6 +39,8 @@ export interface LocalCaller {
    * revision together.
    */
   readonly admit?: ((messageBytes: number) => boolean) | undefined;
+  /** Called before a watch queues events. Returning false delays them. */
+  readonly hasCapacity?: ((messageBytes: number) => boolean) | undefined;
   /** The client that waits for the call. Omit it only for the member's own work and for cleanup. */
   readonly sender?: RemoteSender | undefined;
 }

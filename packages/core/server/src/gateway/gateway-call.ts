@@ -24,8 +24,11 @@ import type { CancelReason, Peer, Route, SlowCall, StreamCall, UnaryCall } from 
 import { GrpcStatus, type MethodDescriptor } from "@kvorum/proto";
 import { GatewayPeer } from "../auth/gateway-peer.ts";
 import type { HttpExchange } from "../http/exchange.ts";
-import type { IncompleteRequest, IncompleteRequests } from "../http/incomplete-requests.ts";
+import type { HttpBuffers } from "../http/http-buffers.ts";
+import type { IncompleteRequests } from "../http/incomplete-requests.ts";
 import { OutputStall } from "../http/output-stall.ts";
+import { UnsentOutput } from "../http/unsent-output.ts";
+import { Upload } from "../http/upload.ts";
 import { ChunkJoiner, type JoinBudget } from "./chunk-joiner.ts";
 import { droppedIfLast, droppedWithClient } from "./gateway-routes.ts";
 import { JsonBody, JsonTooLargeError } from "./json-body.ts";
@@ -46,6 +49,7 @@ export interface CallOptions {
   readonly deadlineMs: number | null;
   readonly limits: GatewayLimits;
   readonly incomplete: IncompleteRequests;
+  readonly buffers: HttpBuffers;
   readonly joinBudget: JoinBudget;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -81,8 +85,10 @@ export class GatewayCall implements UnaryCall, StreamCall {
   readonly #startedMs: number;
   #phase: Phase = "reading";
   #request: Uint8Array | null = null;
-  /** This call's entry in `IncompleteRequests` while its request is incomplete. */
-  readonly #incomplete: IncompleteRequest;
+  readonly #upload: Upload;
+  /** See `BodyReader.onPartialChunk`. */
+  #partialBytes = 0;
+  #wasDeferred = false;
   #hasBegun = false;
   #isBodyComplete = false;
   #isHalfClosed = false;
@@ -95,6 +101,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   /** True if the last send() returned false because of backpressure. */
   #isHandlerWaiting = false;
   readonly #output: TextOutput;
+  readonly #unsent: UnsentOutput;
   #deadline: TimerHandle | null = null;
   readonly #stall: OutputStall;
   #bodyStall: TimerHandle | null = null;
@@ -118,17 +125,36 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#isBidi = route.isBidi;
     this.#startedMs = clock.monotonicMs();
     this.#stall = new OutputStall({ exchange, timers, limitMs: limits.outputStallTimeoutMs });
+    this.#unsent = new UnsentOutput(exchange, options.buffers.responses, () => this.#output.stop());
     this.#output = new TextOutput({
       exchange,
       scheduler: Scheduler.of(options),
-      onFull: () => this.#stall.watch(),
+      onFull: () => {
+        this.#stall.watch();
+        this.#unsent.update();
+      },
       onIdle: () => this.#roomIsBack(),
     });
-    this.#incomplete = {
-      remoteAddress: exchange.remoteAddress,
-      evict: () =>
-        this.#breakOff(GrpcStatus.ResourceExhausted, "server holds too many incomplete requests"),
-    };
+    this.#upload = new Upload({
+      exchange,
+      budget: options.buffers.requests,
+      ceiling: options.incomplete,
+      maxBytes: limits.maxJsonValueBytes,
+      pause: () => {
+        this.#stopWatchingBody();
+        exchange.pauseBody();
+      },
+      resume: () => {
+        this.#watchBody();
+        this.#resumeBody();
+      },
+      evict: () => {
+        const hasPartialChunk = this.#partialBytes > 0;
+        this.#breakOff(GrpcStatus.ResourceExhausted, "server holds too many incomplete requests");
+        // A WebSocket would keep the partial message until the client completes the closing handshake.
+        if (hasPartialChunk) exchange.destroy();
+      },
+    });
     route.started++;
     // A half-close is indistinguishable from a disconnect.
     if (!droppedIfLast.has(route.path))
@@ -148,9 +174,16 @@ export class GatewayCall implements UnaryCall, StreamCall {
       onChunk: (chunk) => {
         if (this.#phase === "over" || this.#request !== null) return;
         this.#watchBody();
+        this.#upload.progress += chunk.length;
         this.#paceBody(chunk.length);
         this.#body.push(chunk);
         this.#read();
+      },
+      onPartialChunk: (bytes) => {
+        if (this.#phase === "over" || bytes === this.#partialBytes) return;
+        this.#upload.progress += Math.max(0, bytes - this.#partialBytes);
+        this.#partialBytes = bytes;
+        this.#bookIncomplete();
       },
       onEnd: () => {
         this.#isBodyComplete = true;
@@ -189,7 +222,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
    * request on the connection cannot be read until this body has been consumed.
    */
   #resumeBody(): void {
-    if (!this.#isReadingPaused && !this.#isTurnAwaited) this.#options.exchange.resumeBody();
+    if (this.#isReadingPaused || this.#isTurnAwaited || this.#upload.isWaiting) return;
+    this.#options.exchange.resumeBody();
   }
 
   get isOpen(): boolean {
@@ -242,6 +276,23 @@ export class GatewayCall implements UnaryCall, StreamCall {
     if (!this.#isDelivering) this.#read();
   }
 
+  hasCapacity(messageBytes: number): boolean {
+    return this.#options.buffers.responses.hasCapacity(this.#unsent, messageBytes);
+  }
+
+  defersResponse(messageBytes: number, retry: () => void): boolean {
+    const budget = this.#options.buffers.responses;
+    if (this.#wasDeferred || budget.admits(this.#unsent, messageBytes)) {
+      this.#unsent.reserve(messageBytes);
+      return false;
+    }
+    this.#wasDeferred = true;
+    budget.wait(this.#unsent, () => {
+      if (this.isOpen) this.#callHandler(retry);
+    });
+    return true;
+  }
+
   respond(message: Uint8Array): void {
     const isLarge = message.length > LARGE_MESSAGE_BYTES;
     this.respondJoined(EMPTY_BYTES, isLarge ? message.slice() : message);
@@ -257,10 +308,16 @@ export class GatewayCall implements UnaryCall, StreamCall {
       setSuccessHeaders(exchange);
       const json = protoToJson(method.response, joined(head, body));
       exchange.respond(200, json, { isChunked: acceptsTrailers(exchange) });
+      this.#unsent.update();
       return;
     }
     this.#beginLongResponse(sizeBytes);
-    this.#output.write(this.#joiner!.end(jsonChunks(method.response, body, head)));
+    this.#output.write(
+      this.#accounted(
+        this.#joiner!.end(jsonChunks(method.response, body, head)),
+        MESSAGE_COPIES * sizeBytes,
+      ),
+    );
     this.#output.end();
   }
 
@@ -287,7 +344,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#awaitedBytes -= part.length;
     // Copy the part, because it may be converted to JSON after the handler has reused its memory.
     const chunks = this.#parts!.add(new Uint8Array(part));
-    const hasCapacity = this.#output.write(this.#joiner!.add(chunks));
+    const hasCapacity = this.#output.write(this.#accounted(this.#joiner!.add(chunks), part.length));
     if (this.#awaitedBytes === 0) {
       this.#finish(GrpcStatus.OK);
       this.#output.write(this.#joiner!.end(this.#parts!.end()));
@@ -311,10 +368,20 @@ export class GatewayCall implements UnaryCall, StreamCall {
     const hasCapacity = this.#output.write(
       sizeBytes <= LARGE_MESSAGE_BYTES
         ? `{"result":${escapeForStream(protoToJson(response, joined(head, body)))}}\n`
-        : this.#longLine(concatBytes([head, body])),
+        : this.#accounted(this.#longLine(concatBytes([head, body])), MESSAGE_COPIES * sizeBytes),
     );
     this.#isHandlerWaiting = !hasCapacity;
     return hasCapacity;
+  }
+
+  /** Counts `bytes` against the memory budget until all `chunks` have been written. */
+  #accounted(chunks: Iterable<TextChunk>, bytes: number): Iterable<TextChunk> {
+    const unsent = this.#unsent;
+    unsent.update(bytes);
+    return (function* () {
+      yield* chunks;
+      unsent.update(-bytes);
+    })();
   }
 
   #longLine(message: Uint8Array): Iterable<TextChunk> {
@@ -358,7 +425,10 @@ export class GatewayCall implements UnaryCall, StreamCall {
   #bookIncomplete(): void {
     // A unary call's message is held until the end of the body.
     const messageBytes = this.#phase === "reading" ? (this.#request?.length ?? 0) : 0;
-    this.#options.incomplete.book(this.#incomplete, this.#body.heldBytes + messageBytes);
+    const bytes = this.#body.heldBytes + this.#partialBytes + messageBytes;
+    // A running stream may hold complete messages that its handler has not taken yet.
+    const isBacklog = this.#phase === "running" && this.#body.hasUnscanned;
+    this.#upload.hold(bytes, !isBacklog && !this.#isReadingPaused);
   }
 
   /**
@@ -520,6 +590,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   /** Handles a client disconnect. */
   #cancel(reason: CancelReason): void {
     this.#stall.stop();
+    this.#unsent.close();
     this.#output.stop();
     this.#joiner?.release();
     if (this.#phase === "over") return;
@@ -543,6 +614,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
   #finish(status: number, response: Uint8Array | null = null, responseBytes = 0): void {
     const { route, clock, observer } = this.#options;
     this.#phase = "over";
+    this.#unsent.reserve(0);
+    this.#partialBytes = 0;
     this.#body.drop();
     this.#bookIncomplete();
     this.#stopDeadline();
@@ -576,7 +649,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   #watchBody(): void {
     this.#stopWatchingBody();
     const { exchange, limits, timers } = this.#options;
-    if (exchange.isConversation || this.#phase !== "reading") return;
+    if (exchange.isConversation || this.#phase !== "reading" || this.#upload.isWaiting) return;
     this.#bodyStall = timers.after(limits.bodyStallTimeoutMs, () => {
       this.#bodyStall = null;
       exchange.destroy();
@@ -611,6 +684,8 @@ class MessageTooLargeError extends Error {
 const WATCH_PATH = "/etcdserverpb.Watch/Watch";
 /** Messages larger than this are converted to JSON in chunks. */
 const LARGE_MESSAGE_BYTES = 256 * 1024;
+/** A large message is in memory as protobuf and as JSON. */
+const MESSAGE_COPIES = 2;
 /** Yield to the event loop after this many stream messages or body bytes. */
 const MESSAGES_PER_TURN = 64;
 const BODY_TURN_BYTES = 128 * 1024;

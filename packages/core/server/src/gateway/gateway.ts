@@ -8,7 +8,8 @@ import { type GrpcRoutes, parseGrpcTimeout } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
 import { gatewayCertificateUser } from "../auth/identity.ts";
 import type { HttpExchange } from "../http/exchange.ts";
-import { IncompleteRequests } from "../http/incomplete-requests.ts";
+import { HttpBuffers } from "../http/http-buffers.ts";
+import type { IncompleteRequests } from "../http/incomplete-requests.ts";
 import { callMetadata, MetadataError } from "./call-metadata.ts";
 import type { JoinBudget } from "./chunk-joiner.ts";
 import { type CallObserver, GatewayCall } from "./gateway-call.ts";
@@ -19,6 +20,8 @@ import { errorBody, httpStatusOf } from "./status-response.ts";
 export interface GatewayOptions {
   readonly routes: Pick<GrpcRoutes, "find" | "unknownPathFailure">;
   readonly limits: Partial<GatewayLimits>;
+  /** By default, there is no memory limit. */
+  readonly buffers?: HttpBuffers;
   /** Whether a client certificate can authenticate a user. Off by default. */
   readonly trustsCertificates?: boolean;
   readonly clock: Clock;
@@ -33,6 +36,7 @@ export class Gateway {
   messageBytesSent = 0;
   readonly limits: GatewayLimits;
   readonly incomplete: IncompleteRequests;
+  readonly #buffers: HttpBuffers;
   readonly #joinBudget: JoinBudget;
   readonly #options: GatewayOptions;
   readonly #observer: CallObserver;
@@ -40,8 +44,11 @@ export class Gateway {
   constructor(options: GatewayOptions) {
     this.#options = options;
     this.limits = gatewayLimits(options.limits);
-    this.incomplete = new IncompleteRequests(this.limits.maxIncompleteBytes);
-    this.#joinBudget = { freeBytes: this.limits.maxJoinedBytes };
+    this.#buffers = options.buffers ?? new HttpBuffers({ timers: options.timers });
+    this.incomplete = this.#buffers.createCeiling("request", this.limits.maxIncompleteBytes);
+    this.#joinBudget = {
+      freeBytes: Math.min(this.limits.maxJoinedBytes, this.#buffers.maxJoinedBytes),
+    };
     const given = options.observer ?? {};
     this.#observer = {
       messageReceived: (sizeBytes) => {
@@ -97,6 +104,7 @@ export class Gateway {
       deadlineMs: timeout === null ? null : Math.min(timeout, MAX_TIMER_MS),
       limits: this.limits,
       incomplete: this.incomplete,
+      buffers: this.#buffers,
       joinBudget: this.#joinBudget,
       clock,
       timers,

@@ -43,6 +43,11 @@ export class JsonBody {
     return this.#partsBytes + this.#parts.length * CHUNK_OVERHEAD_BYTES + waitingBytes;
   }
 
+  /** Whether `next` may find a value without another chunk. */
+  get hasUnscanned(): boolean {
+    return this.#piece !== null;
+  }
+
   /**
    * Adds a chunk. The chunk is retained until the JSON value that it belongs to has been returned.
    */

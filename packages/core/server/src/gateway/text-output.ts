@@ -40,6 +40,7 @@ export class TextOutput {
    * `onIdle`. If the caller writes more before `onIdle` is called, that output is queued.
    */
   write(text: string | Iterable<TextChunk>): boolean {
+    if (this.#isStopped) return false;
     const mayWrite = this.#waiting.length === 0 && !this.#isFull;
     if (mayWrite && typeof text === "string") return this.#writeNow(text);
     this.#waiting.push((typeof text === "string" ? [text] : text)[Symbol.iterator]());

@@ -61,6 +61,8 @@ function createServer({ maxMessageBytes }: WebSocketOptions): WebSocketServer {
   });
 }
 
+/** The size of the header of a client's ping or pong frame, including its mask. */
+const CONTROL_HEADER_BYTES = 6;
 const NEWLINE: Uint8Array = Buffer.from("\n");
 
 class WebSocketExchange implements HttpExchange {
@@ -169,7 +171,19 @@ class WebSocketExchange implements HttpExchange {
   }
 
   readBody(reader: BodyReader): void {
+    let partialBytes = 0;
+    // These listeners run before and after the library has parsed the data.
+    this.#socket.prependListener("data", (data: Buffer) => {
+      partialBytes += data.length;
+    });
+    this.#socket.on("data", () => reader.onPartialChunk?.(partialBytes));
+    const skipControlFrame = (data: Buffer): void => {
+      partialBytes = Math.max(0, partialBytes - CONTROL_HEADER_BYTES - data.length);
+    };
+    this.#webSocket.on("ping", skipControlFrame).on("pong", skipControlFrame);
     this.#webSocket.on("message", (data: Buffer) => {
+      partialBytes = 0;
+      reader.onPartialChunk?.(0);
       reader.onChunk(data);
       // The newline terminates a bare number, as in etcd.
       reader.onChunk(NEWLINE);

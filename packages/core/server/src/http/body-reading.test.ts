@@ -5,6 +5,7 @@ import { runInNewContext } from "node:vm";
 import { FakeTime } from "@kvorum/base/testing";
 import { BodyReading } from "./body-reading.ts";
 import type { BodyReader, HttpExchange } from "./exchange.ts";
+import { HttpBuffers } from "./http-buffers.ts";
 import { MAX_BODIES_BYTES, MAX_BODY_BYTES } from "./limits.ts";
 
 setFlagsFromString("--expose-gc");
@@ -18,6 +19,7 @@ class Client {
   constructor(bodies: BodyReading) {
     const exchange: Partial<HttpExchange> = {
       remoteAddress: "here",
+      header: () => undefined,
       setHeader: () => {},
       onGone: () => {},
       readBody: (reader) => {
@@ -32,7 +34,8 @@ class Client {
 }
 
 test("a rejected request's data is freed while its client is still connected", async () => {
-  const bodies = new BodyReading(new FakeTime());
+  const timers = new FakeTime();
+  const bodies = new BodyReading(timers, new HttpBuffers({ timers }));
   const shared = new Uint8Array(MAX_BODY_BYTES);
   for (let bytes = MAX_BODY_BYTES; bytes <= MAX_BODIES_BYTES; bytes += MAX_BODY_BYTES) {
     new Client(bodies).reader.onChunk(shared);

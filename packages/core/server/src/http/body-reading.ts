@@ -3,16 +3,25 @@
  */
 
 import type { Timers } from "@kvorum/base";
+import type { BufferBudget } from "./buffer-budget.ts";
 import type { HttpExchange } from "./exchange.ts";
-import { IncompleteRequests } from "./incomplete-requests.ts";
-import { BODY_STALL_MS, MAX_BODIES_BYTES, MAX_BODY_BYTES } from "./limits.ts";
+import type { HttpBuffers } from "./http-buffers.ts";
+import type { IncompleteRequests } from "./incomplete-requests.ts";
+import { BODY_STALL_MS, MAX_BODIES_BYTES, MAX_BODY_BYTES, SMALL_MESSAGE_BYTES } from "./limits.ts";
 import { plainError } from "./plain-response.ts";
+import { Upload } from "./upload.ts";
+
+/** Until a write is applied, it is in memory as a body, a request and a log entry. */
+const WRITE_COPIES = 3;
 
 export class BodyReading {
   readonly #timers: Timers;
-  readonly #incomplete = new IncompleteRequests(MAX_BODIES_BYTES);
+  readonly #budget: BufferBudget;
+  readonly #ceiling: IncompleteRequests;
 
-  constructor(timers: Timers) {
+  constructor(timers: Timers, buffers: HttpBuffers) {
+    this.#budget = buffers.requests;
+    this.#ceiling = buffers.createCeiling("request", MAX_BODIES_BYTES);
     this.#timers = timers;
   }
 
@@ -28,7 +37,6 @@ export class BodyReading {
     evicted = (): void => plainError(exchange, 503, "503 Service Unavailable"),
   ): void {
     const chunks: Uint8Array[] = [];
-    let sizeBytes = 0;
     let isDone = false;
     const watchStall = () => this.#timers.after(BODY_STALL_MS, () => exchange.destroy());
     let stall = watchStall();
@@ -40,32 +48,66 @@ export class BodyReading {
       if (isDone) return null;
       isDone = true;
       stall.cancel();
-      this.#incomplete.book(incomplete, 0);
+      upload.hold(0);
       return chunks.splice(0);
     };
-    const incomplete = {
-      remoteAddress: exchange.remoteAddress,
+    const upload = new Upload({
+      exchange,
+      maxBytes,
+      budget: this.#budget,
+      ceiling: this.#ceiling,
+      pause: () => {
+        stall.cancel();
+        exchange.pauseBody();
+      },
+      resume: () => {
+        if (!isDone) stall = watchStall();
+        exchange.resumeBody();
+      },
       evict: () => {
         if (finish() !== null) evicted();
       },
-    };
+    });
     exchange.onGone(finish);
     exchange.readBody({
       onChunk: (chunk) => {
         if (isDone) return;
         stall.cancel();
-        stall = watchStall();
+        if (!upload.isWaiting) stall = watchStall();
         chunks.push(chunk);
-        sizeBytes += chunk.length;
-        if (sizeBytes > maxBytes) {
+        upload.progress += chunk.length;
+        if (upload.progress > maxBytes) {
           finish();
           exchange.setHeader("Connection", "close");
           done(null);
-        } else this.#incomplete.book(incomplete, sizeBytes);
+        } else upload.hold(upload.progress);
       },
       onEnd: () => {
         const body = finish();
-        if (body !== null) done(Buffer.concat(body));
+        if (body === null) return;
+        done(Buffer.concat(body));
+        if (upload.progress >= SMALL_MESSAGE_BYTES)
+          this.#holdUntilResponse(exchange, upload.progress);
+      },
+    });
+  }
+
+  /** Keeps a complete body in the budget, so that uploads are not read faster than they are applied. */
+  #holdUntilResponse(exchange: HttpExchange, bytes: number): void {
+    let isReleased = false;
+    const release = (): void => {
+      isReleased = true;
+    };
+    exchange.onGone(release);
+    this.#budget.update({
+      remoteAddress: exchange.remoteAddress,
+      progress: null,
+      evict: release,
+      get budgetedBytes() {
+        // A request that can wait indefinitely, such as for a lock, must not block other uploads.
+        return isReleased || exchange.hasBegun || !exchange.respondsAfterHalfClose
+          ? 0
+          : WRITE_COPIES * bytes;
       },
     });
   }

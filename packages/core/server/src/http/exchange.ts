@@ -11,6 +11,8 @@ import type { Requester } from "@kvorum/base";
 export interface BodyReader {
   /** Receives a chunk of the body. The reader may retain the chunk. */
   onChunk(chunk: Uint8Array): void;
+  /** Reports how much of the next chunk a WebSocket has received, which it delivers only when complete. */
+  onPartialChunk?(bytes: number): void;
   /** The body is complete. */
   onEnd(): void;
 }

@@ -14,6 +14,7 @@ import { allowHttpHalfOpen, closeHttpServer, takenBytes } from "@kvorum/base/nod
 import { RequestPipeline } from "@kvorum/net";
 import type { HttpExchange } from "./exchange.ts";
 import type { HttpHandler } from "./frontends.ts";
+import type { HttpBuffers } from "./http-buffers.ts";
 import { IncompleteHeaders } from "./incomplete-headers.ts";
 import {
   HEADERS_TIMEOUT_MS,
@@ -49,6 +50,7 @@ export interface HttpEndpointOptions {
   readonly idleTimeoutMs?: number;
   /** Defaults to MAX_INCOMPLETE_HEADERS_BYTES. */
   readonly maxIncompleteHeadersBytes?: number;
+  readonly buffers?: HttpBuffers;
 }
 
 export class HttpEndpoint {
@@ -72,6 +74,7 @@ export class HttpEndpoint {
     this.#options = options;
     this.#headers = new IncompleteHeaders(
       options.maxIncompleteHeadersBytes ?? MAX_INCOMPLETE_HEADERS_BYTES,
+      options.buffers,
     );
     // Not passed as a literal, because the types of Node.js 20 lack `shouldUpgradeCallback`.
     const serverOptions = {

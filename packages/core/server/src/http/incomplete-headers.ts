@@ -7,6 +7,8 @@
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import type { BufferBudget } from "./buffer-budget.ts";
+import type { HttpBuffers } from "./http-buffers.ts";
 import { IncompleteRequests } from "./incomplete-requests.ts";
 
 /** Ends the headers and a chunked body. Incomplete headers cannot contain it. */
@@ -22,10 +24,13 @@ interface Connection {
 
 export class IncompleteHeaders {
   readonly #incomplete: IncompleteRequests;
+  readonly #budget: BufferBudget | undefined;
   readonly #connections = new WeakMap<Duplex, Connection>();
 
-  constructor(maxBytes: number) {
-    this.#incomplete = new IncompleteRequests(maxBytes);
+  constructor(maxBytes: number, buffers?: HttpBuffers) {
+    this.#budget = buffers?.requests;
+    this.#incomplete =
+      buffers?.createCeiling("request", maxBytes) ?? new IncompleteRequests(maxBytes);
   }
 
   /**
@@ -33,11 +38,17 @@ export class IncompleteHeaders {
    * @param evict - must close the connection
    */
   add(socket: Socket, evict: () => void): void {
-    const share = { remoteAddress: socket.remoteAddress ?? "", evict };
-    let bookedBytes = 0;
+    const share = {
+      remoteAddress: socket.remoteAddress ?? "",
+      evict,
+      budgetedBytes: 0,
+      progress: 0,
+    };
     const book = (bytes: number): void => {
-      if (bytes === bookedBytes) return;
-      bookedBytes = bytes;
+      if (bytes === share.budgetedBytes) return;
+      share.budgetedBytes = bytes;
+      share.progress++;
+      this.#budget?.update(share);
       this.#incomplete.book(share, bytes);
     };
     // Runs after the parser has processed the chunk.

@@ -14,13 +14,15 @@ export interface IncompleteRequest {
 type Shares = Map<IncompleteRequest, number>;
 
 export class IncompleteRequests {
-  readonly #maxBytes: number;
+  readonly maxBytes: number;
+  readonly #onEvicted: ((address: string) => void) | undefined;
   /** The bytes that each request holds, grouped by client. */
   readonly #clients = new Map<string, Shares>();
   #heldBytes = 0;
 
-  constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes;
+  constructor(maxBytes: number, onEvicted?: (address: string) => void) {
+    this.#onEvicted = onEvicted;
+    this.maxBytes = maxBytes;
   }
 
   get heldBytes(): number {
@@ -33,10 +35,11 @@ export class IncompleteRequests {
    */
   book(request: IncompleteRequest, bytes: number): void {
     this.#set(request, bytes);
-    while (this.#heldBytes > this.#maxBytes) {
+    while (this.#heldBytes > this.maxBytes) {
       const shares = this.#greediest();
       const leaving = shares.has(request) ? request : largestOf(shares);
       this.#set(leaving, 0);
+      this.#onEvicted?.(leaving.remoteAddress);
       leaving.evict();
     }
   }

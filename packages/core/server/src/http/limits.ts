@@ -41,3 +41,28 @@ export const MAX_BODY_BYTES = 10 << 20;
 export const MAX_BODIES_BYTES = 256 << 20;
 /** The connection is closed if a request body makes no progress for this long. */
 export const BODY_STALL_MS = 30_000;
+
+/** The shares of the memory limit above which large HTTP requests and responses wait. */
+export const REQUEST_BUDGET_SHARE = 1 / 8;
+export const RESPONSE_BUDGET_SHARE = 1 / 8;
+/** A client address that holds nothing may exceed a budget by this factor, so others cannot block it. */
+export const NEW_CLIENT_FACTOR = 1.5;
+/** Watch events may exceed a budget by this factor, so that waiting requests cannot starve them. */
+export const EVENT_FACTOR = 1.25;
+/** No ceiling on HTTP buffers exceeds this share of the memory limit. */
+export const CEILING_SHARE = 1 / 2;
+/** An API builds one page at a time for each such part of the memory limit. */
+export const MEMORY_PER_PAGE_BYTES = 64 << 20;
+/** A smaller message never waits for a budget, and is not evicted from one. */
+export const SMALL_MESSAGE_BYTES = 16 << 10;
+/** How often a budget checks the progress of its clients. */
+export const BUDGET_CHECK_MS = 50;
+/**
+ * A full budget evicts clients that have made no progress for this long. The kernel accepts output
+ * in large steps, so a shorter time would evict clients that read slowly.
+ */
+export const BUDGET_STALL_MS = 5000;
+/** The reservation for an upload without a Content-Length. */
+export const UNSIZED_UPLOAD_BYTES = 2 << 20;
+/** Node.js reads about this much more from a connection after its request has been paused. */
+export const READ_AHEAD_BYTES = 256 << 10;

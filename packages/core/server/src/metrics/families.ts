@@ -155,6 +155,7 @@ export const families = {
   heapLimit: gauge("kvorum_heap_limit_bytes", "Limit of the JavaScript heap's old generation."),
   fullCollections: counter("kvorum_heap_full_collections_total", "Full garbage collections since the member started serving."),
   heapRejections: counter("kvorum_heap_rejections_total", "Requests rejected because the heap was near its limit.", "kind"),
+  httpEvictions: counter("kvorum_http_evictions_total", "HTTP requests and responses that were aborted to free their buffers. The reason is stalled or ceiling.", "kind", "reason"),
   v2StoreSize: gauge("kvorum_v2_store_size_bytes", "Approximate memory used by v2 keys and accounts."),
 
   queueLength: gauge("kvorum_queue_length", "Work that waits in a queue: client_handshakes, peer_handshakes, passwords or large_reads.", "queue"),

@@ -46,6 +46,9 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
   registerRangeStream(gated, member, runSliced);
 }
 
+/** A large read is sent in parts, of which a transport buffers about this much. */
+const LARGE_READ_BUFFER_BYTES = 1 << 20;
+
 function registerRange(routes: GrpcRoutes, member: ServedMember): void {
   const { store, headers } = member;
 
@@ -71,6 +74,8 @@ function registerRange(routes: GrpcRoutes, member: ServedMember): void {
       const caller = member.callers.of(call);
       if (caller !== null) store.auth.checkRange(caller, request);
       const response = store.smallRange(request);
+      const sizeBytes = response?.body.length ?? LARGE_READ_BUFFER_BYTES;
+      if (call.defersResponse?.(sizeBytes, rangeRetry(request, call, sinceMs))) return;
       if (response === null) {
         const kept = { ...request, key: request.key.slice(), rangeEnd: request.rangeEnd.slice() };
         member.reads.serve(kept, largeReadCaller(member, call, call, rangeTimer(sinceMs, startMs)));
@@ -83,6 +88,10 @@ function registerRange(routes: GrpcRoutes, member: ServedMember): void {
       timeRange(false, sinceMs, startMs);
     }
   };
+
+  const rangeRetry =
+    (request: etcdserverpb.RangeRequest, call: UnaryCall, sinceMs: number) => (): void =>
+      respondToRange(request, call, sinceMs, member.nowMs);
 
   const serveSerializable = (bytes: Uint8Array, call: UnaryCall): void =>
     respondToRange(etcdserverpb.decodeRangeRequest(bytes), call, member.nowMs);
@@ -168,6 +177,9 @@ function registerTxn(gated: GatedRoutes, member: ServedMember): void {
       const caller = member.callers.of(call);
       if (caller !== null) store.auth.checkTxn(caller, request);
       const small = store.smallTxnReadOnly(request);
+      const sizeBytes = small?.body.length ?? LARGE_READ_BUFFER_BYTES;
+      if (call.defersResponse?.(sizeBytes, respondToTxn.bind(null, request, call, bytes, sinceMs)))
+        return;
       if (small !== null) {
         call.respondJoined(headers.field(small.revision, member.appliedTerm), small.body);
         timeTxn(true, sinceMs);

@@ -55,6 +55,7 @@ export interface LocalCallOrigin {
   readonly peer: Peer;
   readonly requester: Requester;
   readonly maxResponseBytes?: number | undefined;
+  readonly hasCapacity?: ((messageBytes: number) => boolean) | undefined;
   readonly admit?: ((messageBytes: number) => boolean) | undefined;
   readonly sender?: RemoteSender | undefined;
   metadata(name: string): string | undefined;
@@ -189,6 +190,10 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
   onHalfClose(callback: () => void): void {
     this.#onHalfClose = callback;
   }
+  hasCapacity(messageBytes: number): boolean {
+    return this.#origin.hasCapacity?.(messageBytes) ?? true;
+  }
+
   onDrain(callback: () => void): void {
     this.#onDrain = callback;
   }

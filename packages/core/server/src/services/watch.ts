@@ -207,6 +207,10 @@ class WatchStream {
     this.#watchers.clear();
   }
 
+  hasCapacity(sizeBytes: number): boolean {
+    return this.#call.hasCapacity?.(sizeBytes) ?? true;
+  }
+
   admitsHistory(sizeBytes: number): boolean {
     return this.#call.admitsHistory?.(sizeBytes) ?? true;
   }
@@ -468,7 +472,7 @@ class StreamWatcher implements WatchSink {
 
   deliver(_watcher: Watcher, batch: WatchBatch): boolean {
     const stream = this.#stream;
-    if (stream.isBlocked) return false;
+    if (stream.isBlocked || !stream.hasCapacity(batch.events.length)) return false;
     if (this.historyEnd > 0) {
       // The first batch that reaches past the history may still start in it.
       if (!stream.admitsHistory(batch.events.length)) return false;

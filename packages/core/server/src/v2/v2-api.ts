@@ -10,6 +10,7 @@ import type { Principal } from "../auth/identity.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
+import type { HttpBuffers } from "../http/http-buffers.ts";
 import { notFound } from "../http/plain-response.ts";
 import { cleanPath, pathBytesOf } from "../http/request-path.ts";
 import { Access } from "./access.ts";
@@ -40,6 +41,7 @@ export interface V2ApiOptions {
   readonly leaderSinceMs: () => number;
   readonly passwords: Passwords;
   readonly timers: Timers;
+  readonly httpBuffers: HttpBuffers;
   readonly admit?: KeyAdmission;
   readonly scheduler: Scheduler;
   readonly logger: { level: LogLevel };
@@ -63,7 +65,7 @@ export class V2Api {
     const { member, passwords, admit = (_exchange, _operation, proceed) => proceed() } = options;
     const accounts = new Accounts(member.store.keyspace);
     const access = new Access({ ...options, accounts });
-    const bodies = new BodyReading(options.timers);
+    const bodies = new BodyReading(options.timers, options.httpBuffers);
     const writes = new WriteAdmission(member);
     const changesOf = (exchange: HttpExchange) =>
       new AccountChanges({

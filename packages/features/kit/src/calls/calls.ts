@@ -95,13 +95,14 @@ export class Calls {
    */
   open(
     path: string,
-    options: CallOptions & Pick<LocalCaller, "admit" | "identity"> = {},
+    options: CallOptions & Pick<LocalCaller, "admit" | "hasCapacity" | "identity"> = {},
   ): LocalStream {
     this.throwIfCanceled();
     const { address, identity, metadata = [] } = this.caller;
     const stream = this.host.openCall(path, {
       address,
       admit: options.admit,
+      hasCapacity: options.hasCapacity,
       sender: this.caller.sender,
       identity: options.identity ?? identity,
       metadata: options.isStale === true ? metadata : [...metadata, ["hasleader", "true"]],

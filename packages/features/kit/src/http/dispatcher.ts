@@ -90,8 +90,8 @@ export class Dispatcher<Reply extends AnyReply> {
     this.#host = host;
     this.#protocol = protocol;
     this.#guard = new BrowserGuard(host, protocol.corsHeaders);
-    this.#bodies = new BodyReading(host.timers);
-    this.#budget = new SharedOutputBudget(host, protocol.maxUnsentBytes);
+    this.#bodies = new BodyReading(host.timers, host.httpBuffers);
+    this.#budget = new SharedOutputBudget(host, protocol.maxUnsentBytes, host.httpBuffers);
     host.stopping.addEventListener("abort", () => {
       for (const calls of this.#longLived)
         calls.cancel(new Problem("Stopped", host.failure ?? undefined));
@@ -123,8 +123,8 @@ export class Dispatcher<Reply extends AnyReply> {
       );
       served.calls = calls;
       const reply = await this.#run(exchange, { operation, calls, body }, served);
-      if (reply === null) return;
       request.output.release();
+      if (reply === null) return;
       protocol.respond(request, reply, served);
     } catch (error) {
       request.output.release();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeTime } from "@kvorum/base/testing";
-import type { HttpExchange } from "@kvorum/server-core/extension";
+import { FakeTime, settled } from "@kvorum/base/testing";
+import { HttpBuffers, type HttpExchange } from "@kvorum/server-core/extension";
 import { MAX_CONCURRENT_PAGES } from "../limits.ts";
 import { ResponseOutput, SharedOutputBudget } from "./output.ts";
 
@@ -47,4 +47,32 @@ test("tryHold fills the limit without exceeding it, and reuses released memory",
   assert.ok(!open().budget.tryHold(MIB));
   huge.release();
   assert.ok(open().budget.tryHold(4 * MIB));
+});
+
+test("a page waits for memory before it is built, and holds no slot while it waits", async () => {
+  const timers = new FakeTime();
+  const buffers = new HttpBuffers({ timers, limitBytes: 32 << 20 });
+  const shared = new SharedOutputBudget({ clock: timers, timers }, 256 << 20, buffers);
+  const open = (bufferedBytes = 0) => {
+    const exchange = {
+      remoteAddress: "here",
+      bufferedBytes,
+      takenBytes: 0,
+      onGone() {},
+      respond() {},
+    };
+    return { exchange, output: new ResponseOutput(exchange as unknown as HttpExchange, shared) };
+  };
+  const slow = open(1);
+  slow.output.respond(200, new Uint8Array(4 << 20));
+  const built: string[] = [];
+  const large = open().output.budget.withPageSlot(async () => built.push("large"));
+  await open().output.budget.withPageSlot(async () => built.push("small"), 100);
+  timers.advance(1000);
+  await settled();
+  assert.deepEqual(built, ["small"]);
+  slow.exchange.bufferedBytes = 0;
+  timers.advance(1000);
+  await large;
+  assert.ok(open().output.admits(1 << 20));
 });

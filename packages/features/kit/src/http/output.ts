@@ -1,12 +1,22 @@
 /** Writes responses so that clients that read slowly, or not at all, cannot exhaust memory. */
 
 import type { EventLoop, Timers } from "@kvorum/base";
-import { type HttpExchange, IncompleteRequests, OutputStall } from "@kvorum/server-core/extension";
+import {
+  type BufferBudget,
+  type BufferHolder,
+  HttpBuffers,
+  type HttpExchange,
+  type IncompleteRequests,
+  OutputStall,
+  type ReplicaView,
+} from "@kvorum/server-core/extension";
+import { ofKey } from "../calls/ranges.ts";
 import {
   MAX_CONCURRENT_FORWARDED_CALLS,
   MAX_CONCURRENT_PAGES,
   MAX_CONCURRENT_REMOTE_REQUESTS,
   OUTPUT_STALL_MS,
+  RESERVED_PAGE_BYTES,
   TRACKED_RESPONSE_BYTES,
 } from "../limits.ts";
 import { Slots } from "./slots.ts";
@@ -21,19 +31,23 @@ export class SharedOutputBudget {
   readonly forwardedCalls: Slots;
   readonly pages: Slots;
   readonly encodings: Slots;
-  readonly #maxUnsentBytes: number;
+  readonly memory: BufferBudget;
   readonly #unsent: IncompleteRequests;
   readonly #holders = new Set<ResponseOutput>();
   #isSweepArmed = false;
 
-  constructor({ clock, timers }: EventLoop, maxUnsentBytes: number) {
+  constructor(
+    { clock, timers }: EventLoop,
+    maxUnsentBytes: number,
+    buffers = new HttpBuffers({ timers }),
+  ) {
     this.timers = timers;
     this.remoteRequests = new Slots(MAX_CONCURRENT_REMOTE_REQUESTS, clock);
     this.forwardedCalls = new Slots(MAX_CONCURRENT_FORWARDED_CALLS, clock);
-    this.pages = new Slots(MAX_CONCURRENT_PAGES, clock);
+    this.pages = new Slots(Math.min(MAX_CONCURRENT_PAGES, buffers.maxPages), clock);
     this.encodings = new Slots(1, clock);
-    this.#maxUnsentBytes = maxUnsentBytes;
-    this.#unsent = new IncompleteRequests(maxUnsentBytes);
+    this.memory = buffers.responses;
+    this.#unsent = buffers.createCeiling("response", maxUnsentBytes);
   }
 
   /**
@@ -42,7 +56,7 @@ export class SharedOutputBudget {
    */
   reserve(output: ResponseOutput, bytes: number): void {
     const share = this.#shareOf(bytes);
-    if (this.#unsent.heldBytes + share > this.#maxUnsentBytes) this.#sweep();
+    if (this.#unsent.heldBytes + share > this.#unsent.maxBytes) this.#sweep();
     this.#holders.add(output);
     this.#unsent.book(output, share);
     this.#armSweep();
@@ -51,12 +65,12 @@ export class SharedOutputBudget {
   /** Whether a reservation of `bytes` would evict no response. */
   fits(bytes: number): boolean {
     this.#sweep();
-    return this.#unsent.heldBytes + this.#shareOf(bytes) <= this.#maxUnsentBytes;
+    return this.#unsent.heldBytes + this.#shareOf(bytes) <= this.#unsent.maxBytes;
   }
 
   /** Caps a reservation, so that a client can receive a revision that is larger than the budget. */
   #shareOf(bytes: number): number {
-    return Math.min(bytes, this.#maxUnsentBytes / 2);
+    return Math.min(bytes, this.#unsent.maxBytes / 2);
   }
 
   #sweep(): void {
@@ -88,9 +102,26 @@ export class OutputBudget {
     this.#output = output;
   }
 
-  /** Runs `build` when fewer than MAX_CONCURRENT_PAGES other pages are being built. */
-  withPageSlot<Result>(build: () => Promise<Result>): Promise<Result> {
-    return this.#shared.pages.run(this.#output, build);
+  /**
+   * Runs `build` when a page slot and memory are free. No slot is held while waiting for memory.
+   * @param bytes - the expected size of the result. A small result does not wait for memory.
+   */
+  async withPageSlot<Result>(
+    build: () => Promise<Result>,
+    bytes = RESERVED_PAGE_BYTES,
+  ): Promise<Result> {
+    const output = this.#output;
+    const { pages } = this.#shared;
+    const built = await pages.run(output, async () =>
+      output.admits(bytes) ? { result: await build() } : null,
+    );
+    if (built !== null) return built.result;
+    await output.reserve(bytes);
+    try {
+      return await pages.run(output, build);
+    } finally {
+      output.unreserve();
+    }
   }
 
   /**
@@ -107,7 +138,38 @@ export class OutputBudget {
    * fit, in which case the caller should stream the response.
    */
   tryHold(bytes: number): boolean {
-    return this.#shared.fits(bytes) && this.#output.hold(bytes);
+    return this.#output.admits(bytes) && this.#shared.fits(bytes) && this.#output.hold(bytes);
+  }
+
+  /** See `ResponseOutput.admits`. */
+  admits(bytes: number): boolean {
+    return this.#output.admits(bytes);
+  }
+
+  /** See `ResponseOutput.reserve`. */
+  reserve(bytes: number): Promise<void> {
+    return this.#output.reserve(bytes);
+  }
+
+  /** Waits for the memory to send the value that `key` has in the local store at `revision`. */
+  async reserveForValue(
+    replica: ReplicaView,
+    key: Uint8Array,
+    revision = replica.revision,
+  ): Promise<void> {
+    if (
+      !this.#shared.memory.isLimited ||
+      revision < replica.compactRevision ||
+      revision > replica.revision
+    )
+      return;
+    let bytes = 0;
+    replica.keys.visitLive(ofKey(key), { revision, keysOnly: false }, (_, valueBytes) => {
+      bytes = valueBytes;
+      return null;
+    });
+    // The value is in memory as protobuf and as JSON. A small one never waits.
+    if (bytes >= TRACKED_RESPONSE_BYTES) await this.reserve(2 * bytes);
   }
 
   withRemoteSlot<Result>(request: () => Promise<Result>): Promise<Result> {
@@ -120,7 +182,9 @@ export class OutputBudget {
 }
 
 /** The response to one request. */
-export class ResponseOutput {
+export class ResponseOutput implements BufferHolder {
+  /** Saved, because a closed socket may no longer report it. */
+  readonly remoteAddress: string;
   readonly budget: OutputBudget;
   /** The length of the body so far. */
   sentBytes = 0;
@@ -130,21 +194,36 @@ export class ResponseOutput {
   #isGone = false;
   #isEvicted = false;
   #heldBytes = 0;
+  #reservedBytes = 0;
+  /** The memory that stays in use until the client has read the pending output. */
+  #unsentBytes = 0;
+  #onReserved: (() => void) | null = null;
   #wake = (): void => {};
 
   constructor(exchange: HttpExchange, shared: SharedOutputBudget) {
     this.#exchange = exchange;
+    this.remoteAddress = exchange.remoteAddress;
     this.#shared = shared;
     this.budget = new OutputBudget(shared, this);
     exchange.onGone(() => {
       this.#isGone = true;
       this.#stall?.stop();
       this.#wake();
+      this.#stopWaiting();
     });
   }
 
-  get remoteAddress(): string {
-    return this.#exchange.remoteAddress;
+  get budgetedBytes(): number {
+    if (this.#isGone || this.#isEvicted) return 0;
+    return Math.max(
+      this.#reservedBytes,
+      this.#heldBytes,
+      this.#exchange.bufferedBytes > 0 ? this.#unsentBytes : 0,
+    );
+  }
+
+  get progress(): number | null {
+    return this.#exchange.bufferedBytes > 0 ? this.#exchange.takenBytes : null;
   }
 
   get mayHaveLeft(): boolean {
@@ -159,6 +238,7 @@ export class ResponseOutput {
   /** Evicts this response. The budget calls this method when it needs the response's memory. */
   evict(): void {
     this.#isEvicted = true;
+    this.#stopWaiting();
     // A response that has not started fails at its next `hold`, with a problem document.
     if (this.#exchange.hasBegun) this.#exchange.destroy();
   }
@@ -170,13 +250,52 @@ export class ResponseOutput {
   hold(bytes: number): boolean {
     const isTracked = Math.max(this.#heldBytes, this.#heldBytes + bytes) >= TRACKED_RESPONSE_BYTES;
     this.#heldBytes += bytes;
+    if (isTracked) this.#shared.memory.update(this);
     if (isTracked && !this.#isEvicted)
       this.#shared.reserve(this, this.#heldBytes + this.#exchange.bufferedBytes);
     return !this.#isEvicted;
   }
 
-  /** Releases everything from `hold`. */
+  /** Whether the memory budget lets this response produce about `bytes` now. */
+  admits(bytes: number): boolean {
+    return this.#isGone || this.#isEvicted || this.#shared.memory.admits(this, bytes);
+  }
+
+  /** See `BufferBudget.hasCapacity`. */
+  hasCapacity(bytes: number): boolean {
+    return this.#shared.memory.hasCapacity(this, bytes);
+  }
+
+  /** Waits for the memory budget, and reserves `bytes` until `unreserve` or `release` is called. */
+  async reserve(bytes: number): Promise<void> {
+    const { memory } = this.#shared;
+    this.unreserve();
+    if (this.admits(bytes)) {
+      this.#reservedBytes = bytes;
+      return memory.update(this);
+    }
+    await new Promise<void>((resolve) => {
+      this.#onReserved = resolve;
+      memory.wait(this, () => {
+        this.#reservedBytes = bytes;
+        resolve();
+      });
+    });
+  }
+
+  unreserve(): void {
+    this.#reservedBytes = 0;
+    this.#shared.memory.update(this);
+  }
+
+  #stopWaiting(): void {
+    this.#shared.memory.remove(this);
+    this.#onReserved?.();
+  }
+
+  /** Releases everything from `hold` and `reserve`. */
   release(): void {
+    this.unreserve();
     this.hold(-this.#heldBytes);
   }
 
@@ -201,21 +320,31 @@ export class ResponseOutput {
   }
 
   /** Resolves when the client can accept more data or has disconnected. */
-  async write(chunk: string | Uint8Array): Promise<void> {
+  write(chunk: string | Uint8Array): Promise<void> {
     this.sentBytes += chunk.length;
-    if (this.#exchange.write(chunk) || this.#isGone) return;
+    if (this.#exchange.write(chunk) || this.#isGone) return Promise.resolve();
     const drained = new Promise<void>((resolve) => {
       this.#wake = resolve;
     });
     this.#track(this.#exchange.bufferedBytes);
-    await drained;
-    this.#stall?.stop();
+    // An `await` would retain `chunk` in addition to its encoded copy.
+    return drained.then(() => {
+      this.#unsentBytes = 0;
+      this.#stall?.stop();
+    });
   }
 
   #track(bytes: number): void {
+    // A response that was evicted before it started is no longer accounted for.
+    if (this.#isEvicted) {
+      this.#exchange.destroy();
+      return;
+    }
     const { timers } = this.#shared;
     this.#stall ??= new OutputStall({ exchange: this.#exchange, timers, limitMs: OUTPUT_STALL_MS });
     this.#stall.watch();
-    this.#shared.reserve(this, this.#heldBytes + bytes);
+    this.#unsentBytes = this.#heldBytes + bytes;
+    this.#shared.memory.update(this);
+    this.#shared.reserve(this, this.#unsentBytes);
   }
 }

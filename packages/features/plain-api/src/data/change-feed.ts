@@ -21,6 +21,7 @@ import type * as pb from "@kvorum/proto/etcdserverpb";
 import type { LocalStream } from "@kvorum/server-core/extension";
 import {
   FEED_COPIES,
+  FREED_MESSAGE_BYTES,
   MAX_EVENT_BYTES,
   PERMISSION_CHECK_INTERVAL_MS,
   PROGRESS_RETRY_MS,
@@ -41,6 +42,8 @@ export interface FeedOptions extends ChangeOptions {
 export interface ResponseMemory {
   /** Adds `bytes`, which may be negative. Returns false once the response has been evicted. */
   hold(bytes: number): boolean;
+  /** Whether there is memory for a message of `bytes` now. */
+  hasCapacity(bytes: number): boolean;
 }
 
 /** The changes of one revision. An item without changes only reports progress up to `revision`. */
@@ -110,6 +113,7 @@ export class ChangeFeed {
     const identity = intervals.length > 1 ? "system" : undefined;
     const stream = calls.open(watchMethod.path, {
       identity,
+      hasCapacity: (bytes) => memory.hasCapacity(bytes),
       admit: (bytes) => memory.hold(FEED_COPIES * bytes),
     });
     this.#stream = stream;
@@ -131,8 +135,12 @@ export class ChangeFeed {
         if (response.compactRevision !== 0) throw new Problem("Compacted");
         if (response.canceled) throw new Problem("Unavailable", response.cancelReason);
         await this.#checkPermission();
-        yield response.created ? [] : await calls.host.runSliced(this.#itemsOf(response));
+        const items = response.created ? [] : await calls.host.runSliced(this.#itemsOf(response));
+        yield items;
         if (!memory.hold(-FEED_COPIES * message.length)) throw new Problem("TooManyRequests");
+        // The suspended generators keep their references until the next message, which may never come.
+        items.length = 0;
+        freeIfLarge(message);
         if (this.#isFinishing && response.created) this.requestProgress();
         else if (this.#isFinishing && response.events.length === 0) return;
       }
@@ -196,4 +204,10 @@ export function resumeProblem(calls: Calls, after: number, current: number): Pro
   }
   if (after + 1 >= calls.host.replica.compactRevision) return null;
   return new Problem("Compacted", `the changes after revision ${after} have been compacted`);
+}
+
+/** Detaches the buffer of a local call's message, which is a private copy. */
+function freeIfLarge({ buffer, length }: Uint8Array): void {
+  if (length < FREED_MESSAGE_BYTES || length !== buffer.byteLength) return;
+  structuredClone(buffer, { transfer: [buffer as ArrayBuffer] });
 }

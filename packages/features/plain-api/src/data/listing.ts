@@ -13,8 +13,9 @@ import {
   intersect,
   keyAfter,
   ofPrefix,
+  type ResponseOutput,
 } from "@kvorum/feature-kit";
-import { MAX_PAGE_BYTES } from "../limits.ts";
+import { MAX_PAGE_BYTES, SMALL_PAGE_BYTES } from "../limits.ts";
 
 export interface PageRequest extends EntryOptions {
   /**
@@ -35,13 +36,28 @@ export interface Page {
   /** Each entry as serialized JSON. */
   readonly entries: readonly string[];
   readonly prefixes: readonly Uint8Array[];
+  readonly bytes: number;
   /** The start of the next page, or null after the last page. */
   readonly next: Uint8Array | null;
 }
 
 /** @throws Problem */
-export function readPage(calls: Calls, request: PageRequest): Promise<Page> {
-  return calls.host.runSliced(buildPage(calls, request));
+export async function readPage(
+  calls: Calls,
+  output: ResponseOutput,
+  request: PageRequest,
+): Promise<Page> {
+  const { maxBytes = MAX_PAGE_BYTES } = request;
+  const build = (page: PageRequest) => calls.host.runSliced(buildPage(calls, page));
+  const buildIfSmall = async (): Promise<Page | null> => {
+    const page = await build({ ...request, maxBytes: SMALL_PAGE_BYTES });
+    return page.bytes < SMALL_PAGE_BYTES ? page : null;
+  };
+  const buildNow = () => (output.admits(maxBytes) ? build(request) : buildIfSmall());
+  return (
+    (await output.budget.withPageSlot(buildNow, 0)) ??
+    (await output.budget.withPageSlot(() => build(request), maxBytes))
+  );
 }
 
 function* buildPage(calls: Calls, request: PageRequest): Generator<void, Page> {
@@ -61,7 +77,7 @@ function* buildPage(calls: Calls, request: PageRequest): Generator<void, Page> {
       start = key;
       if (found.exists) {
         const isFull = entries.length + prefixes.length >= limit || bytes >= maxBytes;
-        if (isFull) return { entries, prefixes, next: key };
+        if (isFull) return { entries, prefixes, bytes, next: key };
         const at = grouping ? asBuffer(key).indexOf(grouping.delimiter, grouping.offset) : -1;
         if (at >= 0) {
           const prefix = key.subarray(0, at + grouping!.delimiter.length);
@@ -78,5 +94,5 @@ function* buildPage(calls: Calls, request: PageRequest): Generator<void, Page> {
       yield;
     }
   }
-  return { entries, prefixes, next: null };
+  return { entries, prefixes, bytes, next: null };
 }

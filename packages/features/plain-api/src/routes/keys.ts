@@ -80,10 +80,16 @@ export const getKey = route({
         "wait needs an If-None-Match header, and cannot be combined with revision or at",
       );
     }
-    let entry = await read(calls, key, query);
+    const readEntry = async () => {
+      // A wait for a change leaves its event held.
+      output.release();
+      await output.budget.reserveForValue(calls.host.replica, key, query.revision);
+      return await read(calls, key, query);
+    };
+    let entry = await readEntry();
     if (query.wait && entry !== undefined && isUnchanged(entry)) {
-      if (await waitForChange(calls, output, key, query.wait))
-        entry = await read(calls, key, query);
+      output.release();
+      if (await waitForChange(calls, output, key, query.wait)) entry = await readEntry();
     }
     if (entry === undefined) throw await notFound(calls, key, query);
     if (ifMatch !== undefined && !matches(ifMatch, entry.modRevision))

@@ -105,9 +105,7 @@ export const getRange = route({
         limit,
         grouping,
       };
-      const { entries, prefixes, next } = await output.budget.withPageSlot(() =>
-        readPage(calls, request),
-      );
+      const { entries, prefixes, next } = await readPage(calls, output, request);
       const nextCursor = next && encodeCursor(revision, next);
       const members = {
         revision,

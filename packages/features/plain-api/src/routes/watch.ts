@@ -130,7 +130,8 @@ async function sendSnapshot(
 ): Promise<void> {
   // Clear the event ID, so that an interrupted snapshot restarts from the beginning.
   await output.write(event("reset", JSON.stringify({ revision }), ""));
-  for (let start: Uint8Array | null = ALL_KEYS.start; start !== null; ) {
+  // A separate function, so that a stream does not retain a page's entries while it waits.
+  const sendPage = async (start: Uint8Array) => {
     // A slow client must not keep reading after its permission has been revoked.
     await openView(calls.detached(), intervals, { revision, stale: true });
     const request: PageRequest = {
@@ -141,9 +142,13 @@ async function sendSnapshot(
       limit: MAX_PAGE_ITEMS,
       maxBytes: MAX_EVENT_BYTES,
     };
-    const { entries, next } = await output.budget.withPageSlot(() => readPage(calls, request));
-    if (entries.length > 0)
-      await output.write(event("entries", withLists({ revision }, { entries })));
+    const { entries, next } = await readPage(calls, output, request);
+    if (entries.length === 0) return { next };
+    return { next, written: output.write(event("entries", withLists({ revision }, { entries }))) };
+  };
+  for (let start: Uint8Array | null = ALL_KEYS.start; start !== null; ) {
+    const { next, written } = await sendPage(start);
+    await written;
     start = next;
   }
 }
@@ -163,12 +168,13 @@ async function sendChanges(
   };
   let timer = timers.after(PROGRESS_INTERVAL_MS, checkIdle);
   let preamble = event("ready", JSON.stringify({ revision: after }), after);
+  // A separate function, so that an idle stream does not retain its last event.
+  const send = (batch: readonly FeedItem[]) => output.write(preamble + batch.map(eventOf).join(""));
   try {
     for await (const batch of feed.batches()) {
-      const text = preamble + batch.map(eventOf).join("");
+      if (preamble === "" && batch.length === 0) continue;
+      await send(batch);
       preamble = "";
-      if (text === "") continue;
-      await output.write(text);
       sentMs = clock.monotonicMs();
     }
   } finally {

@@ -29,7 +29,9 @@ export async function listKeys(request: ConsulRequest, listing: Listing): Promis
   const { budget, calls } = request;
   const page = await calls.host.runSliced(scanPage(calls, listing, MAX_KV_LIST_BYTES));
   if (page.bytes > MAX_KV_LIST_BYTES) return { chunks: streamPages(request, listing) };
-  return await budget.withPageSlot(async () => {
+  const build = async (): Promise<JsonBody | null> => {
+    if (page.bytes > KV_PAGE_BYTES && !budget.admits(page.bytes))
+      return { chunks: streamPages(request, listing) };
     const addTo = await readPage(request, page);
     if (page.count === 0) return null;
     const encode = async (): Promise<Buffer> => {
@@ -41,9 +43,10 @@ export async function listKeys(request: ConsulRequest, listing: Listing): Promis
     if (page.bytes <= KV_LARGE_LIST_BYTES) return { json: await encode() };
     const json = await budget.withEncodingSlot(encode);
     if (budget.tryHold(json.length)) return { json };
-    // Waiting for slow readers to free memory would let them block other clients.
+    // A stream needs memory for only one page at a time.
     return { chunks: streamPages(request, listing, { isAdmitted: true }) };
-  });
+  };
+  return await budget.withPageSlot(build, page.bytes > KV_PAGE_BYTES ? 0 : page.bytes);
 }
 
 /** A stream takes no page slot, because it can wait a long time for its client or a rate limit. */
@@ -54,6 +57,7 @@ async function* streamPages(request: ConsulRequest, listing: Listing, { isAdmitt
     const page = await calls.host.runSliced(
       scanPage(calls, { ...listing, intervals }, KV_PAGE_BYTES),
     );
+    await request.budget.reserve(PAGE_COPIES * page.bytes);
     request.hold(PAGE_COPIES * page.bytes);
     await addPage(request, page, { list, isAdmitted });
     request.hold(-PAGE_COPIES * page.bytes);

@@ -69,9 +69,11 @@ export class CatalogReader {
         const datacenter = this.#datacenter(name);
         if (datacenter === null) throw httpError(500, "No path to datacenter");
         const version = this.#version(datacenter, query, authTag);
+        // The result is shared, so it must not wait for the memory budget on behalf of one client.
         const render = () =>
-          request.budget.withPageSlot(() =>
-            this.#host.runSliced(query.render(presenter, datacenter.services)),
+          request.budget.withPageSlot(
+            () => this.#host.runSliced(query.render(presenter, datacenter.services)),
+            0,
           );
         return { ...version, ...(await this.#cache.get(key, version, render)) };
       },

@@ -86,13 +86,14 @@ async function get(
     if (body === null && !(keysOnly && target.length === 0)) return notFound;
     return { status: 200, body: body ?? "[]", index };
   }
+  await budget.reserveForValue(calls.host.replica, interval.start, revision);
   return await budget.withPageSlot(async () => {
     const range = { key: interval.start, revision, serializable: true };
     const [stored] = (await calls.call(kv.range, range, { isStale: true })).kvs;
     if (stored === undefined) return notFound;
     const entry = decodeEntry(stored);
     return { status: 200, body: query.has("raw") ? entry.value : `[${entryJson(entry)}]`, index };
-  });
+  }, 0);
 }
 
 function* summarize(

@@ -1,5 +1,7 @@
 /** The memory limit that Linux control groups impose on this process. */
 
+import { readFileSync } from "node:fs";
+import { totalmem } from "node:os";
 import { posix } from "node:path";
 
 const V1_ROOT = "/sys/fs/cgroup/memory";
@@ -10,7 +12,7 @@ const V2_ROOT = "/sys/fs/cgroup";
  * `process.constrainedMemory()` ignores the ancestors, such as a systemd slice.
  * @param read - returns the contents of a file, or null if it cannot be read.
  */
-export function cgroupMemoryLimit(read: (path: string) => string | null): number {
+export function cgroupMemoryLimit(read: (path: string) => string | null = readIfPossible): number {
   let limitBytes = Number.POSITIVE_INFINITY;
   for (const line of (read("/proc/self/cgroup") ?? "").split("\n")) {
     const [, controllers = "", group] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? [];
@@ -28,4 +30,19 @@ export function cgroupMemoryLimit(read: (path: string) => string | null): number
     }
   }
   return limitBytes;
+}
+
+/** The memory limit of this process in bytes, or Infinity if it may use all of the host's memory. */
+export function processMemoryLimit(): number {
+  const limitBytes = Math.min(process.constrainedMemory() || Infinity, cgroupMemoryLimit());
+  return limitBytes < totalmem() ? limitBytes : Infinity;
+}
+
+function readIfPossible(path: string): string | null {
+  try {
+    return readFileSync(path, "latin1");
+  } catch {
+    // Most of the candidate files do not exist, and a sandbox may hide all of them.
+    return null;
+  }
 }

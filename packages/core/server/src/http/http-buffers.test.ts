@@ -1,0 +1,206 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeTime } from "@kvorum/base/testing";
+import { Counter, Labelled } from "@kvorum/telemetry";
+import { BodyReading } from "./body-reading.ts";
+import type { BodyReader, HttpExchange } from "./exchange.ts";
+import { evictionReporter, HttpBuffers } from "./http-buffers.ts";
+import { BODY_STALL_MS, BUDGET_CHECK_MS, BUDGET_STALL_MS } from "./limits.ts";
+
+const MIB = 1 << 20;
+
+/** Each budget has 8 MiB, and each ceiling 32 MiB. */
+function setUp(limitBytes = 64 * MIB) {
+  const timers = new FakeTime();
+  const evictions: string[] = [];
+  const buffers = new HttpBuffers({
+    timers,
+    limitBytes,
+    onEvicted: (kind, reason) => evictions.push(`${kind} ${reason}`),
+  });
+  const budget = buffers.responses;
+  const hold = (mib: number, remoteAddress = "here") => {
+    const holder = {
+      remoteAddress,
+      budgetedBytes: mib * MIB,
+      progress: 0 as number | null,
+      isEvicted: false,
+      evict: (): void => void Object.assign(holder, { isEvicted: true, budgetedBytes: 0 }),
+    };
+    budget.update(holder);
+    return holder;
+  };
+  const bodies = new BodyReading(timers, buffers);
+  /** Starts an upload, and sends its first MiB. */
+  const upload = (mib: number) => {
+    const client = { state: "sending", reader: null as BodyReader | null };
+    const becomes = (state: string) => (): void => void Object.assign(client, { state });
+    const exchange: Partial<HttpExchange> = {
+      remoteAddress: "here",
+      header: () => String(mib * MIB),
+      onGone: () => {},
+      readBody: (reader) => void Object.assign(client, { reader }),
+      pauseBody: becomes("paused"),
+      resumeBody: becomes("sending"),
+      destroy: becomes("destroyed"),
+    };
+    bodies.read(exchange as HttpExchange, becomes("done"), 10 * MIB, becomes("evicted"));
+    client.reader!.onChunk(new Uint8Array(MIB));
+    return Object.assign(client, { exchange });
+  };
+  return { budget, buffers, evictions, hold, timers, upload };
+}
+
+test("without a memory limit, nothing waits and the ceilings keep their defaults", () => {
+  const { budget, buffers, hold, timers } = setUp(Infinity);
+  assert.ok(budget.admits(hold(10_000), MIB));
+  assert.equal(buffers.createCeiling("request", 256 * MIB).maxBytes, 256 * MIB);
+  assert.deepEqual([buffers.maxPages, timers.waitingCount], [Infinity, 0]);
+});
+
+test("the ceilings follow the limit, but always fit the largest body", () => {
+  const sizes = (largestBodyBytes: number) => {
+    const buffers = new HttpBuffers({
+      timers: new FakeTime(),
+      limitBytes: 256 * MIB,
+      largestBodyBytes,
+    });
+    return [buffers.createCeiling("request", 256 * MIB).maxBytes / MIB, buffers.maxPages];
+  };
+  assert.deepEqual(
+    [sizes(MIB), sizes(100 * MIB)],
+    [
+      [128, 4],
+      [200, 4],
+    ],
+  );
+});
+
+test("a full budget admits small messages, and has some space for events and other addresses", () => {
+  const { budget, hold } = setUp();
+  const [here, there] = [hold(0), hold(0, "there")];
+  const admitted = () =>
+    [
+      budget.admits(here, 100 * MIB),
+      budget.hasCapacity(here, MIB),
+      budget.admits(there, MIB),
+      budget.hasCapacity(here, 1000),
+    ]
+      .map(Number)
+      .join("");
+  assert.deepEqual(
+    [7, 1, 2, 2].map((mib) => hold(mib) && admitted()),
+    ["1111", "0111", "0011", "0001"],
+  );
+});
+
+test("only stalled clients are evicted, and only while the budget is full", () => {
+  const { evictions, hold, timers } = setUp();
+  const [slow, building, first, second] = [hold(1), hold(1), hold(2), hold(2)];
+  building.progress = null;
+  for (let i = 0; i < 10; i++) {
+    slow.progress = i;
+    timers.advance(BUDGET_STALL_MS / 2);
+  }
+  assert.equal(evictions.length, 0);
+  hold(3);
+  timers.advance(BUDGET_CHECK_MS);
+  assert.deepEqual(
+    [slow, building, first, second].map(({ isEvicted }) => isEvicted),
+    [false, false, true, false],
+  );
+  assert.deepEqual(evictions, ["response stalled"]);
+});
+
+test("waiting messages start from both ends of the queue, as memory becomes free", () => {
+  const { budget, hold, timers } = setUp();
+  let current = hold(12);
+  const order: number[] = [];
+  for (const id of [1, 2, 3, 4, 5]) {
+    const holder = hold(0);
+    budget.wait(holder, () => {
+      order.push(id);
+      current = Object.assign(holder, { budgetedBytes: 12 * MIB });
+    });
+    if (id === 3) budget.remove(holder);
+  }
+  for (let count = 0; count < 5; count++) {
+    timers.advance(2 * BUDGET_CHECK_MS);
+    assert.equal(order.length, count);
+    current.budgetedBytes = 0;
+  }
+  assert.deepEqual(order, [1, 5, 2, 4]);
+});
+
+test("the ceiling evicts the longest stalled message, and never a finished or a single one", () => {
+  const { evictions, hold, timers } = setUp();
+  const [huge, finished, stalled] = [hold(500), hold(8), hold(8)];
+  huge.progress = null;
+  timers.advance(3 * BUDGET_CHECK_MS);
+  finished.budgetedBytes = 0;
+  const holders = [huge, finished, stalled, hold(10)];
+  assert.deepEqual(
+    holders.map(({ isEvicted }) => isEvicted),
+    [false, false, true, false],
+  );
+  assert.deepEqual(evictions, ["response ceiling"]);
+});
+
+test("an upload reserves its length, and the next one waits without timing out", () => {
+  const { evictions, timers, upload } = setUp();
+  const [first, second, complete] = [upload(10), upload(10), upload(1)];
+  assert.equal(complete.state, "sending");
+  for (let ms = 0; ms < 2 * BODY_STALL_MS; ms += 1000) {
+    first.reader!.onChunk(new Uint8Array(1));
+    timers.advance(1000);
+  }
+  assert.deepEqual([first.state, second.state], ["sending", "paused"]);
+  first.reader!.onEnd();
+  timers.advance(1);
+  const third = upload(2);
+  assert.deepEqual([first.state, second.state, third.state], ["done", "sending", "paused"]);
+  timers.advance(BUDGET_STALL_MS + 1000);
+  assert.deepEqual(
+    [second.state, third.state, evictions],
+    ["evicted", "sending", ["request stalled"]],
+  );
+  timers.advance(BODY_STALL_MS);
+  assert.equal(third.state, "destroyed");
+});
+
+test("waiting uploads count against the ceiling, with the data that Node.js reads ahead", () => {
+  const { evictions, upload } = setUp();
+  const states = Array.from({ length: 26 }, () => upload(10).state);
+  assert.deepEqual([states.slice(-2), evictions], [["paused", "evicted"], ["request ceiling"]]);
+});
+
+test("every eviction is counted, and a sample is logged", () => {
+  const time = new FakeTime();
+  const counters = new Labelled(["kind", "reason"], () => new Counter());
+  const totals: unknown[] = [];
+  const report = evictionReporter(
+    counters,
+    { warn: (_, fields) => totals.push(fields?.["total-evictions"]) },
+    time,
+  );
+  for (let i = 0; i < 15; i++) {
+    report("response", "stalled", "here");
+    time.advance(1000);
+  }
+  assert.deepEqual([counters.child("response", "stalled").value, totals], [15, [1, 11]]);
+});
+
+test("a complete upload stays in the budget until its response starts", () => {
+  const { timers, upload } = setUp();
+  const writes = [upload(1), upload(1), upload(1)];
+  for (const { exchange, reader } of writes) {
+    exchange.respondsAfterHalfClose = true;
+    reader!.onEnd();
+  }
+  const next = upload(2);
+  timers.advance(2 * BUDGET_STALL_MS);
+  assert.equal(next.state, "paused");
+  Object.assign(writes[0]!.exchange, { hasBegun: true });
+  timers.advance(2 * BUDGET_CHECK_MS);
+  assert.equal(next.state, "sending");
+});
