@@ -1,8 +1,12 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
+import { DirectoryDestination, manifestName } from "@kvorum/archive";
 import { SeededRandom } from "@kvorum/base";
 import { unreferencedTimers } from "@kvorum/base/system";
 import { dataLayout, LmdbBackend } from "@kvorum/storage";
@@ -64,4 +68,46 @@ test("an encrypted archive that the repair does not need requires no private key
   ]);
   assert.equal(exit, 0, stderr);
   assert.match(stdout, /Keep the store/);
+});
+
+test("repair does not ignore a backup that is newer but unreadable", async (t) => {
+  const directory = TemporaryDirectory.create({ name: "repair" });
+  t.after(() => directory.remove());
+  const layout = dataLayout(join(directory.path, "data"), null);
+  const [path, credentials] = [
+    join(directory.path, "archive"),
+    join(directory.path, "credentials"),
+  ];
+  const random = new SeededRandom(1);
+  const history = randomHistory(random, ["http://127.0.0.1:1"]);
+  await writeChain(random, history, path, []);
+  await writeMember(random, history, layout, {
+    memberId: history.memberIds[0]!,
+    lastIndex: history.entries.length,
+  });
+  rmSync(layout.lmdbFile);
+  writeFileSync(credentials, "[default]\naws_access_key_id=a\naws_secret_access_key=b\n");
+  const files = new DirectoryDestination({ url: "", path });
+  const denied = { name: manifestName("20300101T000000Z-00000001", 1e6), sizeBytes: 1 };
+  const rows = [...(await files.list()), denied].map(
+    ({ name, sizeBytes }) => `<Contents><Key>${name}</Key><Size>${sizeBytes}</Size></Contents>`,
+  );
+  const server = createServer(({ url = "" }, response) => {
+    if (url.includes("?")) response.end(`<ListBucketResult>${rows.join("")}</ListBucketResult>`);
+    else
+      void files
+        .read(url.slice("/bucket/".length), 0, 1e9)
+        .then((bytes) => response.writeHead(bytes ? 200 : 403).end(bytes));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const { exit, stderr } = await runKvorum([
+    "repair",
+    `--data-dir=${layout.path}`,
+    "--from=s3://bucket",
+    `--backup-s3-endpoint=http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    `--backup-s3-credentials-file=${credentials}`,
+  ]);
+  assert.match(stderr, new RegExp(`${denied.name} is unreadable`));
+  assert.equal(exit, 1);
 });

@@ -157,6 +157,19 @@ test("only the first mark past a snapshot shows whether the time before it was o
   }
 });
 
+test("a snapshot's time bounds the writes before it, even without their marks", async () => {
+  const sketch = new SketchedArchive();
+  sketch.startChain();
+  sketch.segment(1, 1);
+  sketch.write(1, 0);
+  sketch.timeMs += 500;
+  const { timeMs } = sketch.full();
+  await assert.rejects(warningAt(sketch, timeMs - 1), /is missing.*--index 6/);
+  sketch.clockEpoch = 0;
+  sketch.segment(1, 1);
+  assert.equal(await warningAt(sketch, timeMs - 1), "6: null");
+});
+
 test("a mark at a snapshot's index takes precedence over the snapshot's time", async () => {
   const sketch = new SketchedArchive();
   sketch.startChain();

@@ -263,3 +263,9 @@ test("an unreadable chain from before a reset still needs --chain", async () => 
     assert.match(await restore(target), /another history.* --chain A$/);
   assert.equal(await restore(index(3)), "A3");
 });
+
+test("a header's anchor that may be a login does not disprove a copy", async () => {
+  const { restore, segment, truncate } = await write(["a b_", "a b_c"]);
+  truncate(segment(0, 1));
+  assert.equal(await restore(index(2)), "B2");
+});
