@@ -25,7 +25,11 @@ const REQUESTS_PER_SEGMENT = 2 * Math.round(64e6 / VALUE_BYTES);
 
 async function startLoad(site: ScenarioSite) {
   const { isQuick } = site.options;
-  const { cluster, endpoints, clientFlags } = await startTlsCluster(site, { keyType: "RSA-2048" });
+  const { cluster, endpoints, clientFlags } = await startTlsCluster(site, {
+    keyType: "RSA-2048",
+    // The metrics need HTTP on a known port. Unlike Go etcd, Kvorum keeps the same gRPC server.
+    sharesPort: site.options.command.isKvorum,
+  });
   const shape = [`--keys=${isQuick ? 20 : 2000}`, `--value-bytes=${VALUE_BYTES}`];
   const nextLine = startLineClient(site, CLIENT, [...clientFlags, ...shape, ...endpoints]);
   await nextLine();
