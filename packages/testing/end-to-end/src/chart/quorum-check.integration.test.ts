@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { IS_DRILL } from "@kvorum/base/testing";
 import { repositoryRoot, skipWithout } from "@kvorum/testkit";
 import { ApiServer, HELM_PROGRAMS } from "./api-server.ts";
 
@@ -21,12 +22,20 @@ interface Case {
   readonly error?: RegExp;
 }
 
-const CASES: Record<string, Case> = {
+const SHORT_CASES: Record<string, Case> = {
   "the first pod is down": {
     pods: "-++",
     mayReadPods: true,
     error: /restart etcd-2.*Not ready: etcd-0\..*skipQuorumCheck=2/,
   },
+  "the pods cannot be read": { pods: "-++", error: /set skipQuorumCheck=true/ },
+  "the override is for this revision": { pods: "-++", values: { skipQuorumCheck: 2 } },
+  "all pods are ready": { pods: "+++" },
+  "the template is unchanged": { pods: "-++", values: { podAnnotations: {} } },
+};
+
+const ALL_CASES: Record<string, Case> = {
+  ...SHORT_CASES,
   "two of five are down": { pods: "+-+-+", mayReadPods: true, error: /Not ready: etcd-1, etcd-3/ },
   "scaling down removes the spare": {
     pods: "-++++",
@@ -40,19 +49,15 @@ const CASES: Record<string, Case> = {
     mayReadPods: true,
   },
   "the pod that restarts first is down": { pods: "++-", mayReadPods: true },
-  "the pods cannot be read": { pods: "-++", error: /set skipQuorumCheck=true/ },
   "the override is for an earlier revision": {
     pods: "-++",
     values: { skipQuorumCheck: 1 },
     error: /skipQuorumCheck/,
   },
-  "the override is for this revision": { pods: "-++", values: { skipQuorumCheck: 2 } },
   "the override is permanent": { pods: "-++", values: { skipQuorumCheck: true } },
-  "all pods are ready": { pods: "+++" },
   "one of five is down": { pods: "-++++" },
   "the quorum is already lost": { pods: "--+" },
   "there is one member": { pods: "+" },
-  "the template is unchanged": { pods: "-++", values: { podAnnotations: {} } },
   "a rollout is in progress": { pods: "-++", updateRevision: "next" },
   "pods are restarted manually": { pods: "-++", strategy: "OnDelete" },
   "members are added": { pods: "-++", values: { members: 5 } },
@@ -111,7 +116,7 @@ test("an upgrade fails only if its first restart would cost the quorum", {
   const spec = { containers: [{ name: "etcd", image: "kvorum" }] };
   for (let ordinal = 0; ordinal < 5; ordinal++)
     await server.send("POST", PODS, { metadata: { name: `etcd-${ordinal}` }, spec });
-  for (const [name, one] of Object.entries(CASES)) {
+  for (const [name, one] of Object.entries(IS_DRILL ? ALL_CASES : SHORT_CASES)) {
     await t.test(name, async () => {
       await setState(server, one);
       const values = {
@@ -124,7 +129,7 @@ test("an upgrade fails only if its first restart would cost the quorum", {
         "--disable-openapi-validation",
         ...(one.mayReadPods ? [] : ["--kube-as-user=deployer"]),
       ];
-      for (const program of HELM_PROGRAMS) {
+      for (const program of IS_DRILL ? HELM_PROGRAMS : HELM_PROGRAMS.slice(-1)) {
         const upgrade = () => server.helm(program, values, "upgrade", ...RELEASE, ...flags);
         if (one.error) assert.throws(upgrade, one.error);
         else assert.match(upgrade(), /kind: StatefulSet/);
