@@ -41,4 +41,9 @@ test("a registration never replaces an instance of another node", async (t) => {
   assert.equal((await send("PUT catalog/register", registration("b@c", "a"))).status, 409);
   const { json } = await ok("GET catalog/service/db");
   assert.deepEqual(json.map(({ Node }: { Node: string }) => Node).sort(), ["b@c/", "c", "c/"]);
+  assert.equal((await ok("GET catalog/node/b@c")).json, null);
+
+  await ok("PUT catalog/register", registration("b@127.0.0.1", "a"));
+  const body = { Name: "db", ID: "a@b" };
+  assert.equal((await send("PUT agent/service/register", { body })).status, 409);
 });

@@ -16,7 +16,13 @@ import type { CheckRegistration } from "../model/check-registration.ts";
 import { catalogIdOf, extraOf } from "../model/consul-instance.ts";
 import { isLoopback, withLocalTarget } from "../model/local-target.ts";
 import type { ServiceRegistration } from "../model/registration.ts";
-import { authorize, type CatalogEditor, mergeChecks, rejectIfFromFile } from "./catalog-editor.ts";
+import {
+  authorize,
+  type CatalogEditor,
+  mergeChecks,
+  rejectIfFromFile,
+  rejectIfOnOtherNode,
+} from "./catalog-editor.ts";
 
 export class AgentWriter {
   readonly #request: ConsulRequest;
@@ -44,6 +50,7 @@ export class AgentWriter {
       const withSameId = this.#index.withServiceId(clientNode, id);
       for (const changed of [name, ...withSameId]) authorize(catalog, changed);
       for (const other of withSameId) rejectIfFromFile(other);
+      if (!isClusterScope) rejectIfOnOtherNode(catalog, name, node);
       const isSame = (instance: Instance) =>
         instance.service === service && instance.id === name.id;
       this.#rejectTakenCheckIds(catalog, checks, withSameId);

@@ -155,3 +155,16 @@ export function mergeChecks(base: readonly Check[], added: readonly CheckRegistr
   const byId = new Map([...base, ...added].map((check) => [check.id, check]));
   return [...byId.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
+
+/** The service `a@b` on the node `c` has the same keys as the service `a` on the node `b@c`. */
+export function rejectIfOnOtherNode(
+  catalog: VisibleCatalog,
+  { service, id }: InstanceName,
+  node: string,
+): void {
+  if ((catalog.view.local.instance(service, id)?.node || node) !== node)
+    throw httpError(
+      409,
+      `The instance ${JSON.stringify(id)} belongs to another node; use another service ID`,
+    );
+}

@@ -32,7 +32,13 @@ import {
   serviceIdOf,
 } from "../model/consul-instance.ts";
 import type { ServiceFields } from "../model/registration.ts";
-import { authorize, CatalogEditor, mergeChecks, rejectIfFromFile } from "./catalog-editor.ts";
+import {
+  authorize,
+  CatalogEditor,
+  mergeChecks,
+  rejectIfFromFile,
+  rejectIfOnOtherNode,
+} from "./catalog-editor.ts";
 import type { CatalogReader } from "./catalog-reader.ts";
 
 export function catalogWriteRoutes(reader: CatalogReader): Route[] {
@@ -77,7 +83,9 @@ async function register(editor: CatalogEditor, registration: CatalogRegistration
       ? null
       : parseCatalogService(registration.service, address);
     if (service !== null) {
-      authorize(catalog, { service: service.service, id: catalogIdOf(service.id, node) });
+      const name = { service: service.service, id: catalogIdOf(service.id, node) };
+      authorize(catalog, name);
+      rejectIfOnOtherNode(catalog, name, node);
       parseDefinition({ ...service.definition, checks: checksOf(service.id) });
     }
     for (const { serviceId } of checks) {
@@ -154,12 +162,6 @@ async function writeService(
     );
   }
   const name = { service, id: catalogIdOf(id, node) };
-  // The service `a@b` on the node `c` has the same keys as the service `a` on the node `b@c`.
-  if ((catalog.view.local.instance(service, name.id)?.node || node) !== node)
-    throw httpError(
-      409,
-      `The instance ${JSON.stringify(name.id)} belongs to another node; use another service ID`,
-    );
   await editor.write(name, {
     ...definition,
     node,
