@@ -11,3 +11,12 @@ test("a seed of the backup simulation always produces the same trace", async () 
   await simulateBackups(second);
   assert.deepEqual(first.trace, second.trace);
 });
+
+for (const [seed, fault] of [
+  [800808, "the newest chain's manifest is unreadable, and its archive clock is behind"],
+  [801083, "the manifest of an earlier chain at the target revision is unreadable"],
+  [801122, "an unreadable chain is named after a later time than it contains"],
+  [801164, "a lost segment's replacement lacks its marks, and overlaps the next segment"],
+] as const) {
+  test(`a restore selects no wrong index if ${fault}`, () => simulateBackups(new FaultWorld(seed)));
+}

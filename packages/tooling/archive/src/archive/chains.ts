@@ -125,17 +125,18 @@ export function resetAfter(
 
 /** Whether one of `others` starts a different history after `chain`, as a reset or a restore does. */
 export function wasReplaced(chain: UsableChain, others: readonly UsableChain[]): boolean {
-  const { end } = chain;
   return (
     resetAfter(chain, others) !== undefined ||
-    others.some((other) => {
-      // A writer catches up before it starts a chain, so a lower index means that the log has
-      // restarted. Neither clock alone proves the order of concurrent writers.
-      const start = other.fulls[0].chainStart;
-      const isLater = compareAge(start, end) > 0 && start.timeMs > end.timeMs;
-      return other !== chain && isLater && start.index < end.index;
-    })
+    others.some((other) => other !== chain && restartsLog(other, chain.end))
   );
+}
+
+/**
+ * A writer catches up before it starts a chain, so a later start at a lower index means that the log
+ * has restarted. Neither clock alone proves the order of concurrent writers.
+ */
+function restartsLog({ fulls: [{ chainStart: start }] }: UsableChain, end: Point): boolean {
+  return compareAge(start, end) > 0 && start.timeMs > end.timeMs && start.index < end.index;
 }
 
 /** Whether two chains hold parts of the same Raft log, so that their indexes can be compared. */
@@ -151,7 +152,7 @@ export function sharesLog(a: UsableChain, b: UsableChain): boolean {
 /** Like `sharesLog`, but also true if the metadata that could rule it out is unavailable. */
 export function mayShareLog(chain: Chain, other: UsableChain): boolean {
   if (!isUsable(chain))
-    return !isEndKnown(chain) || compareAge(chain.end!, other.fulls[0].chainStart) >= 0;
+    return !isEndKnown(chain) || !restartsLog(other, chain.end!);
   if (isEndKnown(chain) && isEndKnown(other)) return sharesLog(chain, other);
   return clusterOf(chain) === clusterOf(other);
 }

@@ -32,6 +32,8 @@ export async function selectReading(
   let best: Choice | undefined;
   /** Objects that could select another index than `index`. */
   const denials: { error: BackupError; index: number | null }[] = [];
+  /** Hidden chains that are named after a later time. After a clock jump, they can still contain it. */
+  const laterStarts: typeof denials = [];
   for (const chain of chains.toSorted(byReach)) {
     const isMatching = matching.some((one) => one === chain);
     if (best?.warning === null && best.error === null) break;
@@ -44,8 +46,8 @@ export async function selectReading(
         (best !== undefined && startMs > best.point.timeMs) ||
         (chain.lastIndex > (best?.point.index ?? 0) &&
           matching.some((one) => mayShareLog(chain, one)));
-      if (isHidden && startMs <= timeMs && isRelated)
-        denials.push({ error: start.error, index: null });
+      if (isHidden && isRelated)
+        (startMs <= timeMs ? denials : laterStarts).push({ error: start.error, index: null });
       continue;
     }
     if (!isMatching) {
@@ -63,7 +65,8 @@ export async function selectReading(
     if (proof === "same") best = { ...reading, chain };
     else if (proof instanceof BackupError) denials.push({ error: proof, index });
   }
-  const { chain, point } = best!;
+  const { chain, point, warning } = best!;
+  if (warning !== null) denials.push(...laterStarts);
   const denial = denials.find(({ index }) => index !== point.index);
   if (denial === undefined) return best!;
   const message = `${denial.error.message}; without it, the state at ${iso(timeMs)} is unknown. For the closest known state, use --index ${point.index} --chain ${chain.name}`;

@@ -188,7 +188,10 @@ async function momentsOf(archive: Archive, chain: UsableChain, first: number, la
       }
       const segment = segmentName(chain.name, header.first, header.last);
       for (const [index, revision, timeMs, clockEpoch] of header.marks) {
-        const mark = { index, revision, timeMs, clockEpoch, segment };
+        const mark: Moment = { index, revision, timeMs, clockEpoch, segment };
+        // A longer segment has replaced the lost one before this one, without its marks.
+        if (following !== undefined && header.first > moments.at(-1)!.index + 1)
+          Object.assign(mark, { clockEpoch: 0, segment: following.segment });
         if (index > limit) following ??= mark;
         // The marks of an unreadable segment take precedence over those of a later one that overlaps it.
         else if (index > Math.max(moments.at(-1)!.index, denied?.index ?? 0)) add(mark);
