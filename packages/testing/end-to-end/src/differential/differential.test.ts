@@ -4,7 +4,7 @@ import { etcdserverpb, type Init } from "@kvorum/proto";
 import { expectedFromKvorum } from "./intended-differences.ts";
 import { decodeReply, replyText } from "./reply.ts";
 import { describeStep, type Step } from "./step.ts";
-import { type StepEnvironment, StepGenerator } from "./step-generator.ts";
+import { type StepEnvironment, StepGenerator, withoutGoPanic } from "./step-generator.ts";
 import { EventHistory, inInterval, WatcherModel } from "./watch-model.ts";
 
 const identity = { clusterId: 5n, memberId: 6n };
@@ -41,6 +41,18 @@ test("StepGenerator produces the same steps for the same seed and server state",
   for (const kind of ["KV/Put", "KV/Range", "KV/Txn", "KV/Compact", "Lease/LeaseGrant", "watch"]) {
     assert.ok(kinds.has(kind), kind);
   }
+});
+
+test("no generated put keeps the lease of a key that its transaction may have deleted", () => {
+  const put = { requestPut: { key: bytes("a"), ignoreLease: true } };
+  const requestDeleteRange = { key: bytes("a"), rangeEnd: bytes("\0") };
+  const { failure } = withoutGoPanic({
+    failure: [put, { requestTxn: { success: [{ requestDeleteRange }] } }, put],
+  });
+  assert.deepEqual(
+    failure!.map((op) => op.requestPut?.ignoreLease),
+    [true, undefined, false],
+  );
 });
 
 test("replyText() includes every field, and normalizes the expected cluster and member IDs", () => {

@@ -10,6 +10,7 @@
  * - invalid sort orders in write transactions (etcd 3.4 executes what 3.6 rejects, so the stores
  *   would diverge)
  * - invalid sort targets (etcd 3.4 panics)
+ * - a put that keeps a value or lease, after an open-ended delete in its transaction (etcd panics)
  */
 
 import { concatBytes, EMPTY_BYTES, prefixEnd, SeededRandom } from "@kvorum/base";
@@ -244,7 +245,9 @@ export class StepGenerator {
           compare: Array.from({ length: 127 + random.below(4) }, () => this.#compare(environment)),
         };
       default:
-        return this.#txnOf(environment, { depth: 0, isReadOnly: random.chance(1, 5) });
+        return withoutGoPanic(
+          this.#txnOf(environment, { depth: 0, isReadOnly: random.chance(1, 5) }),
+        );
     }
   }
 
@@ -504,4 +507,17 @@ function varintField(field: number, value: bigint): Uint8Array {
   writer.uint32(field * 8);
   writer.bigInt(value);
   return writer.buffer.slice(0, writer.position);
+}
+
+/** Go's check for duplicate keys misses an open-ended delete, so the put then finds no key. */
+export function withoutGoPanic(txn: TxnInit, seen = { openDelete: false }): TxnInit {
+  const adapt = (op: OpInit): OpInit => {
+    if (op.requestTxn) return { requestTxn: withoutGoPanic(op.requestTxn, seen) };
+    const end = op.requestDeleteRange?.rangeEnd;
+    seen.openDelete ||= end?.length === 1 && end[0] === 0;
+    if (!op.requestPut || !seen.openDelete) return op;
+    return { requestPut: { ...op.requestPut, ignoreValue: false, ignoreLease: false } };
+  };
+  const { success = [], failure = [] } = txn;
+  return { ...txn, success: success.map(adapt), failure: failure.map(adapt) };
 }
