@@ -137,6 +137,12 @@ for (const localTtl of [10, null]) {
   });
 }
 
+test("an idle stream finishes when it is half-closed", () => {
+  const s = open();
+  s.halfClose();
+  assert.equal(s.call.status, GrpcStatus.OK);
+});
+
 test("a half-closed stream waits for its token and its renewals", async () => {
   const s = Object.assign(open(), { isTokenPending: true });
   s.send(1);

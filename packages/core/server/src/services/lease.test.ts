@@ -54,3 +54,18 @@ test("a learner rejects a keep-alive stream", async () => {
   const { errorText } = await member.call(`${SERVICE}/LeaseKeepAlive`, new Uint8Array());
   assert.equal(errorText, errorTable.NotSupportedForLearner.text);
 });
+
+test("a lookup is wanted and can be redirected until it finishes", async (t) => {
+  const member = new ServedMemberAlone();
+  const track = t.mock.method(member.redirects, "track").mock;
+  const untrack = t.mock.method(member.redirects, "untrack").mock;
+  member.leases.timeToLive = (_, isWanted) =>
+    Promise.reject(new RequestError(isWanted() ? "LeaseNotFound" : "Canceled"));
+  assert.equal((await lookUp(member, 1n)).errorText, "");
+  assert.deepEqual(
+    [track.calls[0]!.arguments[1], untrack.callCount()],
+    [{ kind: "lease lookup" }, 1],
+  );
+  member.redirects.takes = () => true;
+  assert.deepEqual((await lookUp(member, 1n)).messages, []);
+});
