@@ -3,12 +3,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { manifestName, parseLocation, summarize } from "@kvorum/archive";
+import { SketchedArchive } from "@kvorum/archive/testing";
 import { FaultWorld } from "@kvorum/testkit/faults";
 import { Checks } from "./testing/simulation/checks.ts";
 import { ModelCluster } from "./testing/simulation/cluster.ts";
 import { checkDetection, HARMS } from "./testing/simulation/detection.ts";
 import { Reader } from "./testing/simulation/reader.ts";
 import { SETTINGS } from "./testing/simulation/scenario.ts";
+import { ChainAudit } from "./writer/chain-audit.ts";
 import type { BackupSettings } from "./writer/protocol.ts";
 import { stateOf } from "./writer/status.ts";
 
@@ -176,4 +178,85 @@ test("a new chain records that an unreadable chain was ahead of the cluster", as
     cluster.deny(manifestName(ahead, 1000));
   });
   assert.deepEqual(JSON.parse(`${store.objects.get(names(".json").at(-1)!)}`).chainsAhead, [ahead]);
+});
+
+test("objects that retention has removed are not reported as lost", async () => {
+  const { world, chain, names, run, takeFull, write, writer } = await start({
+    retentionMs: 5 * INTERVAL_MS,
+  });
+  const [first] = names(".seg");
+  await takeFull();
+  await write(7);
+  await takeFull();
+  await run(35);
+  assert.ok(!names(".seg").includes(first!));
+  assert.doesNotMatch(world.trace.join("\n"), /is damaged/);
+  assert.equal(writer().status().chain, chain);
+});
+
+test("verification starts a new chain if the newest snapshot has become unreadable", async () => {
+  const { cluster, chain, names, run, writer } = await start({
+    verifyIntervalMs: 10 * INTERVAL_MS,
+  });
+  cluster.deny(names(".db.gz")[0]!);
+  await run(15);
+  assert.notEqual(writer().status().chain, chain);
+  assert.equal(stateOf(writer().status()), "ok");
+});
+
+test("a snapshot that is truncated after its upload was read back is replaced", async () => {
+  const { store, chain, names, run, takeFull, writer } = await start();
+  store.onCreate = (name) => {
+    if (name.startsWith(chain) && name.endsWith(".json"))
+      store.objects.set(names(".db.gz").at(-1)!, Buffer.alloc(0));
+  };
+  await assert.rejects(takeFull(), /no intact chain/);
+  await run(2);
+  assert.notEqual(writer().status().chain, chain);
+  assert.equal(stateOf(writer().status()), "ok");
+});
+
+test("an unreadable snapshot at the requested index is not reported as damage", async () => {
+  const { world, cluster, chain, names, run, takeFull, writer } = await start();
+  await takeFull();
+  await run(2);
+  cluster.deny(names(".db.gz").at(-1)!);
+  await takeFull();
+  assert.notEqual(writer().status().chain, chain);
+  assert.doesNotMatch(world.trace.join("\n"), /is damaged/);
+});
+
+test("an unreadable segment that a snapshot has replaced does not retain the log", async () => {
+  const { cluster, store, chain, names, run, takeFull, write, writer } = await start();
+  store.onCreate = (name) => {
+    if (name.endsWith(".json")) cluster.deny(names(".seg").at(-1)!);
+  };
+  await takeFull();
+  await write(3);
+  await run(2);
+  const status = writer().status();
+  assert.deepEqual([status.chain, status.neededIndex], [chain, cluster.lastIndex]);
+});
+
+test("the log of an upload is retained if the next probe does not find it", async () => {
+  const { store, names, run, writer } = await start();
+  const { neededIndex } = writer().status();
+  store.lose(names(".seg").at(-1)!);
+  await run(1);
+  const status = writer().status();
+  assert.deepEqual([stateOf(status), status.neededIndex], ["damaged", neededIndex]);
+});
+
+test("a failed probe is repeated for the objects that it has found", async () => {
+  const sketch = new SketchedArchive();
+  sketch.startChain();
+  const { objects } = sketch.destination;
+  const audit = new ChainAudit(sketch.archive);
+  const segments = [sketch.segment(1, 1), sketch.segment(1, 1), sketch.segment(1, 1)] as const;
+  for (const name of segments) audit.addSegment(name, objects.get(name)!.length);
+  const probe = async () => (await audit.probe(segments[2])).map(({ object }) => object);
+  objects.delete(segments[0]);
+  assert.deepEqual(await probe(), [segments[0]]);
+  objects.delete(segments[1]);
+  assert.deepEqual(await probe(), segments.slice(0, 2));
 });

@@ -237,3 +237,33 @@ test("retention is not affected by a wall clock that jumps forward", async () =>
   sketch.write(0, 48);
   assert.ok((await clean(sketch, 48)).removedCount > 0);
 });
+
+test("retention does not shorten a chain that an unreadable later chain may protect", async () => {
+  const sketch = everySixHours(2);
+  Object.assign(sketch, { index: 5, revision: 1 });
+  for (const name of namesOf(sketch, sketch.startChain())) sketch.destination.unreadable.add(name);
+  const { removedCount, warnings } = await clean(sketch, 12);
+  assert.equal(removedCount, 0);
+  assert.match(warnings.join(), /may be protected/);
+});
+
+test("one unreadable old manifest does not stop the retention of its chain", async () => {
+  const sketch = everySixHours(2);
+  sketch.destination.unreadable.add(manifestName(sketch.chain, 5));
+  const { removedCount, warnings } = await clean(sketch, 12);
+  assert.ok(removedCount > 0);
+  assert.deepEqual(warnings, []);
+});
+
+test("a chain whose only manifest is unreadable is not an unfinished upload", async () => {
+  const sketch = new SketchedArchive();
+  const chain = sketch.startChain();
+  sketch.heartbeat(1);
+  const names = namesOf(sketch);
+  sketch.destination.unreadable.add(manifestName(chain, 5));
+  sketch.write(1, 48);
+  sketch.startChain();
+  sketch.segment(1, 24);
+  await clean(sketch, 12);
+  assert.deepEqual(namesOf(sketch, chain), names);
+});
