@@ -19,6 +19,8 @@ import {
   rawSocketOf,
   readIntoBuffer,
   resumeHttpSocket,
+  setReadableHighWaterMark,
+  stopReading,
   takenBytes,
   transportDescriptorOf,
   writeUnqueued,
@@ -108,6 +110,23 @@ test("takenBytes() shows the progress of a TLS write that has not completed", as
   secure.destroy();
   reader.destroy();
   assert.ok(taken >= readBytes && taken < bytes.length, `${taken} bytes`);
+});
+
+test("setReadableHighWaterMark() leaves the mark for writes unchanged", async (t) => {
+  const { socket } = await connection(t);
+  const before = socket.writableHighWaterMark;
+  setReadableHighWaterMark(socket, 123);
+  assert.deepEqual([socket.readableHighWaterMark, socket.writableHighWaterMark], [123, before]);
+});
+
+test("stopReading() leaves further input in the kernel", async (t) => {
+  const { client, socket } = await connection(t);
+  socket.on("data", () => stopReading(socket));
+  client.on("error", () => {}).write("a");
+  await once(socket, "data");
+  await new Promise((resolve) => client.setNoDelay().write("b", resolve));
+  for (let i = 0; i < 10; i++) await setImmediate();
+  assert.equal(socket.bytesRead, 1);
 });
 
 test("rawSocketOf() returns the connection below a TLS socket", async (t) => {

@@ -16,6 +16,7 @@ interface StreamHandle {
   readonly fd?: number;
   readonly bytesWritten?: number;
   readonly writeQueueSize?: number;
+  readStop?(): number;
   useUserBuffer?(buffer: Uint8Array): void;
 }
 
@@ -88,6 +89,25 @@ export function takenBytes(socket: Socket): number {
   // A TLS handle also counts only whole writes.
   const handle = handleOf(rawSocketOf(socket as TLSSocket) ?? socket);
   return (handle?.bytesWritten ?? 0) - (handle?.writeQueueSize ?? 0);
+}
+
+/**
+ * Sets how much a paused socket, and each HTTP request on it, buffers. The public option of a server
+ * also sets the mark for writes.
+ */
+export function setReadableHighWaterMark(socket: Socket, bytes: number): void {
+  const state = (socket as Socket & { _readableState?: { highWaterMark: number } })._readableState;
+  if (state !== undefined) state.highWaterMark = bytes;
+}
+
+/**
+ * Leaves further input of a flowing socket in the kernel. After `pause`, Node.js would continue to read
+ * until its buffers are full.
+ */
+export function stopReading(socket: Socket): void {
+  const handle = handleOf(socket);
+  if (handle?.readStop === undefined) socket.pause();
+  else handle.readStop();
 }
 
 /**

@@ -137,7 +137,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
     });
     this.#upload = new Upload({
       exchange,
-      budget: options.buffers.requests,
+      buffers: options.buffers,
+      timers,
       ceiling: options.incomplete,
       maxBytes: limits.maxJsonValueBytes,
       pause: () => {
@@ -186,13 +187,18 @@ export class GatewayCall implements UnaryCall, StreamCall {
         this.#bookIncomplete();
       },
       onEnd: () => {
-        this.#isBodyComplete = true;
-        this.#stopWatchingBody();
-        if (this.#phase === "over") return;
-        this.#body.end();
-        this.#read();
+        if (this.#phase === "reading") this.#upload.complete(() => this.#endBody());
+        else this.#endBody();
       },
     });
+  }
+
+  #endBody(): void {
+    this.#isBodyComplete = true;
+    this.#stopWatchingBody();
+    if (this.#phase === "over") return;
+    this.#body.end();
+    this.#read();
   }
 
   /**

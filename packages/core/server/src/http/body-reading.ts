@@ -3,7 +3,6 @@
  */
 
 import type { Timers } from "@kvorum/base";
-import type { BufferBudget } from "./buffer-budget.ts";
 import type { HttpExchange } from "./exchange.ts";
 import type { HttpBuffers } from "./http-buffers.ts";
 import type { IncompleteRequests } from "./incomplete-requests.ts";
@@ -16,11 +15,11 @@ const WRITE_COPIES = 3;
 
 export class BodyReading {
   readonly #timers: Timers;
-  readonly #budget: BufferBudget;
+  readonly #buffers: HttpBuffers;
   readonly #ceiling: IncompleteRequests;
 
   constructor(timers: Timers, buffers: HttpBuffers) {
-    this.#budget = buffers.requests;
+    this.#buffers = buffers;
     this.#ceiling = buffers.createCeiling("request", MAX_BODIES_BYTES);
     this.#timers = timers;
   }
@@ -54,7 +53,8 @@ export class BodyReading {
     const upload = new Upload({
       exchange,
       maxBytes,
-      budget: this.#budget,
+      buffers: this.#buffers,
+      timers: this.#timers,
       ceiling: this.#ceiling,
       pause: () => {
         stall.cancel();
@@ -68,6 +68,13 @@ export class BodyReading {
         if (finish() !== null) evicted();
       },
     });
+    const deliver = (): void => {
+      const body = finish();
+      if (body === null) return;
+      done(Buffer.concat(body));
+      if (upload.progress >= SMALL_MESSAGE_BYTES)
+        this.#holdUntilResponse(exchange, upload.progress);
+    };
     exchange.onGone(finish);
     exchange.readBody({
       onChunk: (chunk) => {
@@ -82,13 +89,7 @@ export class BodyReading {
           done(null);
         } else upload.hold(upload.progress);
       },
-      onEnd: () => {
-        const body = finish();
-        if (body === null) return;
-        done(Buffer.concat(body));
-        if (upload.progress >= SMALL_MESSAGE_BYTES)
-          this.#holdUntilResponse(exchange, upload.progress);
-      },
+      onEnd: () => upload.complete(deliver),
     });
   }
 
@@ -99,7 +100,7 @@ export class BodyReading {
       isReleased = true;
     };
     exchange.onGone(release);
-    this.#budget.update({
+    this.#buffers.requests.update({
       remoteAddress: exchange.remoteAddress,
       progress: null,
       evict: release,

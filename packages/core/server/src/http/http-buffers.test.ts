@@ -30,8 +30,7 @@ function setUp(limitBytes = 64 * MIB) {
     budget.update(holder);
     return holder;
   };
-  const bodies = new BodyReading(timers, buffers);
-  /** Starts an upload, and sends its first MiB. */
+  /** Starts an upload to a new API, and sends its first MiB. */
   const upload = (mib: number) => {
     const client = { state: "sending", reader: null as BodyReader | null };
     const becomes = (state: string) => (): void => void Object.assign(client, { state });
@@ -44,6 +43,7 @@ function setUp(limitBytes = 64 * MIB) {
       resumeBody: becomes("sending"),
       destroy: becomes("destroyed"),
     };
+    const bodies = new BodyReading(timers, buffers);
     bodies.read(exchange as HttpExchange, becomes("done"), 10 * MIB, becomes("evicted"));
     client.reader!.onChunk(new Uint8Array(MIB));
     return Object.assign(client, { exchange });
@@ -168,10 +168,33 @@ test("an upload reserves its length, and the next one waits without timing out",
   assert.equal(third.state, "destroyed");
 });
 
-test("waiting uploads count against the ceiling, with the data that Node.js reads ahead", () => {
+test("the waiting uploads of all APIs share a ceiling, with the data that Node.js reads ahead", () => {
   const { evictions, upload } = setUp();
-  const states = Array.from({ length: 26 }, () => upload(10).state);
+  const states = Array.from({ length: 14 }, () => upload(10).state);
   assert.deepEqual([states.slice(-2), evictions], [["paused", "evicted"], ["request ceiling"]]);
+});
+
+test("a waiting upload counts for at most its length, and only until it starts", () => {
+  const { buffers, timers, upload } = setUp();
+  const first = upload(10);
+  upload(1.125);
+  assert.equal(buffers.waitingUploads.heldBytes, 1.125 * MIB);
+  first.reader!.onEnd();
+  timers.advance(1);
+  assert.equal(buffers.waitingUploads.heldBytes, 0);
+});
+
+test("a closed connection rejects an upload only if the upload has waited", () => {
+  const { timers, upload } = setUp();
+  const [first, closed, open] = [upload(10), upload(2), upload(2)];
+  Object.assign(first.exchange, { mayHaveLeft: true });
+  first.reader!.onEnd();
+  timers.advance(1);
+  closed.reader!.onEnd();
+  open.reader!.onEnd();
+  timers.soon(() => void Object.assign(closed.exchange, { mayHaveLeft: true }));
+  timers.advance(1);
+  assert.deepEqual([first.state, closed.state, open.state], ["done", "evicted", "done"]);
 });
 
 test("every eviction is counted, and a sample is logged", () => {

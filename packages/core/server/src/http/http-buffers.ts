@@ -13,6 +13,7 @@ import {
   MEMORY_PER_PAGE_BYTES,
   REQUEST_BUDGET_SHARE,
   RESPONSE_BUDGET_SHARE,
+  WAITING_UPLOADS_SHARE,
 } from "./limits.ts";
 
 const BUFFER_KINDS = ["request", "response"] as const;
@@ -34,6 +35,8 @@ export interface HttpBuffersOptions {
 export class HttpBuffers {
   readonly requests: BufferBudget;
   readonly responses: BufferBudget;
+  /** The ceiling for uploads that wait for `requests`. */
+  readonly waitingUploads: IncompleteRequests;
   /** The number of pages that one API has the memory to build concurrently. */
   readonly maxPages: number;
   /** The memory in which the gateway may join responses into single chunks. */
@@ -61,6 +64,7 @@ export class HttpBuffers {
     this.#maxCeilingBytes = ceilingBytes;
     this.maxJoinedBytes = RESPONSE_BUDGET_SHARE * limitBytes;
     this.#onEvicted = onEvicted;
+    this.waitingUploads = this.createCeiling("request", WAITING_UPLOADS_SHARE * limitBytes);
   }
 
   /** Creates a ceiling of `defaultBytes`, or a lower one if the memory limit requires it. */

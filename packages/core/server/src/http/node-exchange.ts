@@ -3,7 +3,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { overrideHttpClose, takenBytes } from "@kvorum/base/node-internals";
+import { overrideHttpClose, stopReading, takenBytes } from "@kvorum/base/node-internals";
 import { abortResponse, clientCommonName, RequestPipeline } from "@kvorum/net";
 import { corkUntilNextTick } from "./cork.ts";
 import type { BodyReader, HttpExchange } from "./exchange.ts";
@@ -201,7 +201,7 @@ export class NodeExchange implements HttpExchange {
       let droppedBytes = 0;
       request.on("data", (chunk: Buffer) => {
         droppedBytes += chunk.length;
-        if (droppedBytes > MAX_DRAINED_BYTES) request.pause();
+        if (droppedBytes > MAX_DRAINED_BYTES) stopReading(socket);
       });
       request.on("end", () => socket.destroy());
       request.resume();

@@ -3,14 +3,17 @@
  * it can. It is never paused after that, so partial uploads cannot fill the budget and deadlock.
  */
 
-import type { BufferBudget, BufferHolder } from "./buffer-budget.ts";
+import type { Timers } from "@kvorum/base";
+import type { BufferHolder } from "./buffer-budget.ts";
 import type { HttpExchange } from "./exchange.ts";
+import type { HttpBuffers } from "./http-buffers.ts";
 import type { IncompleteRequests } from "./incomplete-requests.ts";
 import { READ_AHEAD_BYTES, SMALL_MESSAGE_BYTES, UNSIZED_UPLOAD_BYTES } from "./limits.ts";
 
 export interface UploadOptions {
-  readonly exchange: Pick<HttpExchange, "header" | "remoteAddress">;
-  readonly budget: BufferBudget;
+  readonly exchange: Pick<HttpExchange, "header" | "mayHaveLeft" | "remoteAddress">;
+  readonly buffers: HttpBuffers;
+  readonly timers: Timers;
   readonly ceiling: IncompleteRequests;
   readonly maxBytes: number;
   /** Stops reading the body, and stops its stall timer. */
@@ -29,6 +32,7 @@ export class Upload implements BufferHolder {
   readonly #options: UploadOptions;
   #heldBytes = 0;
   #reservedBytes = 0;
+  #hasWaited = false;
 
   constructor(options: UploadOptions) {
     this.#options = options;
@@ -45,7 +49,8 @@ export class Upload implements BufferHolder {
    * @param needsClient - false if the bytes wait for the member instead. Only the ceiling then applies.
    */
   hold(bytes: number, needsClient = true): void {
-    const { budget, ceiling } = this.#options;
+    const { buffers, ceiling } = this.#options;
+    const budget = buffers.requests;
     this.#heldBytes = bytes;
     if (bytes < SMALL_MESSAGE_BYTES || !needsClient) {
       this.#reservedBytes = 0;
@@ -55,12 +60,34 @@ export class Upload implements BufferHolder {
       if (this.#reservedBytes === 0 && !this.isWaiting) this.#reserve();
       budget.update(this);
     }
-    ceiling.book(this, this.#heldBytes + (this.isWaiting ? READ_AHEAD_BYTES : 0));
+    ceiling.book(this, this.isWaiting ? 0 : this.#heldBytes);
+    if (!this.isWaiting) return;
+    const unreadBytes = (this.#declaredBytes || Infinity) - this.progress;
+    const aheadBytes = Math.min(READ_AHEAD_BYTES, Math.max(0, unreadBytes));
+    buffers.waitingUploads.book(this, this.#heldBytes + aheadBytes);
+  }
+
+  /**
+   * Call at the end of the body. Calls `proceed`, or rejects an upload whose client closed the
+   * connection during the wait. That client may have timed out and sent a newer write since.
+   */
+  complete(proceed: () => void): void {
+    const { exchange, timers } = this.#options;
+    const decide = (): void => (exchange.mayHaveLeft ? this.evict() : proceed());
+    // The FIN follows the body, so the event loop must poll the socket once more.
+    if (this.#hasWaited) timers.soon(() => timers.soon(decide));
+    else proceed();
+  }
+
+  /** The Content-Length, or 0 if there is none. */
+  get #declaredBytes(): number {
+    return Number(this.#options.exchange.header("content-length") ?? 0);
   }
 
   #reserve(): void {
-    const { budget, exchange, maxBytes, pause } = this.#options;
-    const declaredBytes = Number(exchange.header("content-length"));
+    const { buffers, maxBytes, pause } = this.#options;
+    const budget = buffers.requests;
+    const declaredBytes = this.#declaredBytes;
     if (this.progress === declaredBytes) return;
     const bytes = Math.min(maxBytes, declaredBytes > 0 ? declaredBytes : UNSIZED_UPLOAD_BYTES);
     const start = (): void => {
@@ -69,6 +96,7 @@ export class Upload implements BufferHolder {
     };
     this.isWaiting = !budget.admits(this, bytes);
     if (this.isWaiting) {
+      this.#hasWaited = true;
       pause();
       budget.wait(this, start);
     } else start();
@@ -77,6 +105,7 @@ export class Upload implements BufferHolder {
   #resume(): void {
     if (!this.isWaiting) return;
     this.isWaiting = false;
+    this.#options.buffers.waitingUploads.book(this, 0);
     this.#options.resume();
   }
 }

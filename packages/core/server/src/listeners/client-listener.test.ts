@@ -14,6 +14,7 @@ import { Scheduler } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { parseServerUrl } from "../config/server-url.ts";
 import { HttpEndpoint } from "../http/http-endpoint.ts";
+import { READ_BUFFER_BYTES } from "../http/limits.ts";
 import { ClientListener } from "./client-listener.ts";
 import { HeldConnections } from "./held-connections.ts";
 import { listenersOf } from "./listeners.ts";
@@ -22,6 +23,7 @@ interface Site {
   readonly port: number;
   readonly time: FakeTime;
   readonly listener: ClientListener;
+  readonly endpoint: HttpEndpoint;
   /** Opens a connection and waits until it is established. */
   open(): Promise<Socket>;
 }
@@ -52,7 +54,7 @@ async function openSite(t: TestContext, idleTimeoutMs: number): Promise<Site> {
     await once(socket, "connect");
     return socket;
   };
-  return { port: listener.port, time, listener, open };
+  return { port: listener.port, time, listener, endpoint, open };
 }
 
 test("a burst of connections is accepted in a few iterations, up to the limit", {
@@ -83,6 +85,19 @@ test("a burst of connections is accepted in a few iterations, up to the limit", 
   await overLimit;
   assert.equal(accepted.callCount(), clientsCount);
   for (const call of accepted.calls) assert.equal(call.arguments[1].remoteAddress, "127.0.0.1");
+});
+
+test("an HTTP/1.1 request has small read buffers, and a rejected body is not kept in them", async (t) => {
+  const { endpoint, open } = await openSite(t, 60_000);
+  const client = (await open()).on("error", () => {});
+  endpoint.server.prependListener("request", (request) => request.read(0));
+  client.write(`PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 9000000\r\n\r\n${"x".repeat(2e6)}`);
+  const [request] = await once(endpoint.server, "request");
+  request.on("data", () => {});
+  const streams = [request, request.socket];
+  for (const stream of streams) assert.equal(stream.readableHighWaterMark, READ_BUFFER_BYTES);
+  await once(request.socket, "close");
+  for (const stream of streams) assert.equal(stream.readableLength, 0);
 });
 
 const hasIpv6 = Object.values(networkInterfaces()).some((addresses) =>

@@ -14,8 +14,10 @@ import type { Server as HttpServer } from "node:http";
 import net from "node:net";
 import type { TLSSocket } from "node:tls";
 import { type Clock, Scheduler, type Timers } from "@kvorum/base";
+import { setReadableHighWaterMark } from "@kvorum/base/node-internals";
 import { type Http2Server, sniffProtocol, systemClock, unreferencedTimers } from "@kvorum/http2";
 import { listening, listenTcp, type TcpAddress } from "@kvorum/net";
+import { READ_BUFFER_BYTES } from "../http/limits.ts";
 import { bindSharedPort } from "../process/c-library.ts";
 import { ConnectionStarts } from "../tls/connection-starts.ts";
 import type { ServerSide } from "../tls/server-side.ts";
@@ -327,6 +329,8 @@ export class ClientListener {
       }
       const protocol = sniffProtocol(seen);
       if (protocol === "more") return;
+      // Hundreds of uploads may be paused, here or by the memory budget.
+      if (protocol === "http1") setReadableHighWaterMark(socket, READ_BUFFER_BYTES);
       timer.cancel();
       socket.off("data", onData);
       socket.pause();
