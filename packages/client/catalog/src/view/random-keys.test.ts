@@ -36,7 +36,8 @@ for (const seed of testSeeds("3")) {
       list[random.below(list.length)]!.replaceAll("*", () => pick(NAMES));
     const view = new CatalogView(LAYOUT, LIMITS);
     let mostOnNode = 0;
-    for (let revision = 1; revision <= 600; revision++) {
+    // A few seeds, such as 314756265, need longer to place an instance on the node.
+    for (let revision = 1; revision <= (mostOnNode > 0 ? 600 : 6000); revision++) {
       const updates = [0, 1, 2].map(() => {
         const entry = {
           revision,
