@@ -20,3 +20,6 @@ for (const [seed, fault] of [
 ] as const) {
   test(`a restore selects no wrong index if ${fault}`, () => simulateBackups(new FaultWorld(seed)));
 }
+
+test("retention keeps a recent chain whose last segment is corrupt", () =>
+  simulateBackups(new FaultWorld(803277)));

@@ -12,6 +12,7 @@ import {
   compareAge,
   type Damage,
   fullDataName,
+  isEndKnown,
   isSameCluster,
   isUsable,
   type Manifest,
@@ -77,7 +78,14 @@ export function planRetention(
   const removals: Removal[] = [];
   for (const chain of own) {
     if (resetAfter(chain, usable) !== undefined) continue;
-    const superseding = supersedingFull(chain, usable, isExpired);
+    // If the last segment is corrupt or unreadable, only its index shows how recent the chain is.
+    const isPastEnd = ({ index, clusterId }: Manifest): boolean =>
+      isEndKnown(chain) || index >= chain.lastIndex || clusterId !== clusterOf(chain);
+    const superseding = supersedingFull(
+      chain,
+      usable,
+      (full) => isExpired(full) && isPastEnd(full),
+    );
     const replacement = superseding ?? chain.fulls.findLast(isExpired);
     if (replacement === undefined) continue;
     const limit = superseding === undefined ? replacement.index : Number.POSITIVE_INFINITY;
