@@ -64,11 +64,9 @@ export const BUDGET_CHECK_MS = 50;
 export const BUDGET_STALL_MS = 5000;
 /** The reservation for an upload without a Content-Length. */
 export const UNSIZED_UPLOAD_BYTES = 2 << 20;
-/** The readable high-water mark of an HTTP/1.1 connection. */
-export const READ_BUFFER_BYTES = 64 << 10;
 /**
  * Node.js reads up to this much more after a request has been paused. The request and its socket each
- * buffer READ_BUFFER_BYTES, plus one read.
+ * buffer the listener's READ_BUFFER_BYTES, plus one read.
  */
 export const READ_AHEAD_BYTES = 256 << 10;
 /** The share of the memory limit for the waiting uploads of all APIs. Further uploads are rejected. */

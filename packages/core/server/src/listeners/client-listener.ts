@@ -17,7 +17,6 @@ import { type Clock, Scheduler, type Timers } from "@kvorum/base";
 import { setReadableHighWaterMark } from "@kvorum/base/node-internals";
 import { type Http2Server, sniffProtocol, systemClock, unreferencedTimers } from "@kvorum/http2";
 import { listening, listenTcp, type TcpAddress } from "@kvorum/net";
-import { READ_BUFFER_BYTES } from "../http/limits.ts";
 import { bindSharedPort } from "../process/c-library.ts";
 import { ConnectionStarts } from "../tls/connection-starts.ts";
 import type { ServerSide } from "../tls/server-side.ts";
@@ -27,6 +26,9 @@ import { drainBacklog } from "./backlog.ts";
 import { HeldConnections } from "./held-connections.ts";
 import { removeStaleSocket } from "./stale-socket.ts";
 import { peek, respondToProbe } from "./startup-probes.ts";
+
+/** The readable high-water mark of an HTTP/1.1 connection. */
+const READ_BUFFER_BYTES = 64 << 10;
 
 /** Timeout for detecting a connection's protocol, in milliseconds. */
 const SNIFF_TIMEOUT_MS = 10_000;

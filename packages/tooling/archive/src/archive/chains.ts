@@ -151,8 +151,7 @@ export function sharesLog(a: UsableChain, b: UsableChain): boolean {
 
 /** Like `sharesLog`, but also true if the metadata that could rule it out is unavailable. */
 export function mayShareLog(chain: Chain, other: UsableChain): boolean {
-  if (!isUsable(chain))
-    return !isEndKnown(chain) || !restartsLog(other, chain.end!);
+  if (!isUsable(chain)) return !isEndKnown(chain) || !restartsLog(other, chain.end!);
   if (isEndKnown(chain) && isEndKnown(other)) return sharesLog(chain, other);
   return clusterOf(chain) === clusterOf(other);
 }
