@@ -14,8 +14,7 @@ import { Scheduler } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { parseServerUrl } from "../config/server-url.ts";
 import { HttpEndpoint } from "../http/http-endpoint.ts";
-import { READ_BUFFER_BYTES } from "../http/limits.ts";
-import { ClientListener } from "./client-listener.ts";
+import { ClientListener, READ_BUFFER_BYTES } from "./client-listener.ts";
 import { HeldConnections } from "./held-connections.ts";
 import { listenersOf } from "./listeners.ts";
 

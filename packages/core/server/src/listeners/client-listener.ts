@@ -28,7 +28,7 @@ import { removeStaleSocket } from "./stale-socket.ts";
 import { peek, respondToProbe } from "./startup-probes.ts";
 
 /** The readable high-water mark of an HTTP/1.1 connection. */
-const READ_BUFFER_BYTES = 64 << 10;
+export const READ_BUFFER_BYTES = 64 << 10;
 
 /** Timeout for detecting a connection's protocol, in milliseconds. */
 const SNIFF_TIMEOUT_MS = 10_000;
