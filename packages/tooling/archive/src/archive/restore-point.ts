@@ -126,7 +126,15 @@ const preferred = (chains: readonly UsableChain[]): UsableChain =>
 async function findPosition(search: Search, stop: Stop): Promise<RestorePoint> {
   const { archive, chains, matching } = search;
   const joined = atJunction(matching);
-  if (joined !== undefined) return pointIn(archive, chains, joined, stop);
+  if (joined !== undefined) {
+    const point = pointIn(archive, chains, joined, stop);
+    // Hosts can prefer different sides of the junction, so each must also try the other side.
+    const other = matching.filter((chain) => chain !== joined);
+    return {
+      ...point,
+      findCopies: async () => [...new Set([...other, ...(await point.findCopies())])],
+    };
+  }
   return pointIn(archive, chains, preferred(matching), stop, await proveCopies(search, stop));
 }
 

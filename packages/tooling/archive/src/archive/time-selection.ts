@@ -5,6 +5,7 @@
 
 import { BackupError } from "../errors.ts";
 import { chainStartMs } from "../format/names.ts";
+import { CLOCK_TOLERANCE_MS } from "../limits.ts";
 import type { Archive } from "./archive.ts";
 import {
   byReach,
@@ -32,8 +33,6 @@ export async function selectReading(
   let best: Choice | undefined;
   /** Objects that could select another index than `index`. */
   const denials: { error: BackupError; index: number | null }[] = [];
-  /** Hidden chains that are named after a later time. After a clock jump, they can still contain it. */
-  const laterStarts: typeof denials = [];
   for (const chain of chains.toSorted(byReach)) {
     const isMatching = matching.some((one) => one === chain);
     if (best?.warning === null && best.error === null) break;
@@ -46,8 +45,8 @@ export async function selectReading(
         (best !== undefined && startMs > best.point.timeMs) ||
         (chain.lastIndex > (best?.point.index ?? 0) &&
           matching.some((one) => mayShareLog(chain, one)));
-      if (isHidden && isRelated)
-        (startMs <= timeMs ? denials : laterStarts).push({ error: start.error, index: null });
+      if (isHidden && startMs <= timeMs && isRelated)
+        denials.push({ error: start.error, index: null });
       continue;
     }
     if (!isMatching) {
@@ -66,7 +65,14 @@ export async function selectReading(
     else if (proof instanceof BackupError) denials.push({ error: proof, index });
   }
   const { chain, point, warning } = best!;
-  if (warning !== null) denials.push(...laterStarts);
+  // After a clock jump, any object that does not precede an uncertain reading may contain the time.
+  for (const other of warning === null ? [] : chains.filter((one) => mayShareLog(one, chain))) {
+    const isLater = chainStartMs(other.name) > point.timeMs + CLOCK_TOLERANCE_MS;
+    for (const { error, kind, first, last } of other.unreadable) {
+      const index = kind === "segment" ? last : first;
+      if (isLater || index > point.index) denials.push({ error, index: null });
+    }
+  }
   const denial = denials.find(({ index }) => index !== point.index);
   if (denial === undefined) return best!;
   const message = `${denial.error.message}; without it, the state at ${iso(timeMs)} is unknown. For the closest known state, use --index ${point.index} --chain ${chain.name}`;
