@@ -17,9 +17,20 @@ for (const [seed, fault] of [
   [801083, "the manifest of an earlier chain at the target revision is unreadable"],
   [801122, "an unreadable chain is named after a later time than it contains"],
   [801164, "a lost segment's replacement lacks its marks, and overlaps the next segment"],
+  [803936, "an unreadable manifest hides that a chain's clock went back"],
+  [804028, "the first manifest is unreadable, and the chain ends before it starts"],
+  [804086, "an unreadable segment of a later chain contains the time"],
+  [804127, "the segment at a junction is both corrupt and unreadable"],
+  [805129, "it needs an earlier snapshot whose manifest is unreadable"],
 ] as const) {
   test(`a restore selects no wrong index if ${fault}`, () => simulateBackups(new FaultWorld(seed)));
 }
 
 test("retention keeps a recent chain whose last segment is corrupt", () =>
   simulateBackups(new FaultWorld(803277)));
+
+test("retention keeps a recent chain whose successor has two wrong clocks", () =>
+  simulateBackups(new FaultWorld(803777)));
+
+test("members keep their log if a snapshot of their chain is written to a bare mount point", () =>
+  simulateBackups(new FaultWorld(805448)));

@@ -60,8 +60,11 @@ export class Backfill {
 
     // The earlier chains may be on a mount that will return.
     const nowMs = environment.clock.monotonicMs();
+    // A snapshot that was in flight may be on the bare mount point, without the rest of its chain.
+    const startOf = (first: Manifest): number =>
+      this.#isExpired(first) ? first.chainStart.index : first.index;
     const hasVanished =
-      knownIndex > 0 && chains.every(({ fulls }) => fulls[0].chainStart.index > knownIndex);
+      knownIndex > 0 && chains.every(({ fulls }) => startOf(fulls[0]) > knownIndex);
     this.#vanishedSinceMs = hasVanished ? (this.#vanishedSinceMs ?? nowMs) : null;
     const isWaiting =
       this.#vanishedSinceMs !== null && nowMs - this.#vanishedSinceMs < settings.retentionMs;
@@ -94,12 +97,14 @@ export class Backfill {
   }
 
   #findHoles(all: readonly Chain[]) {
-    const { archiveClock, settings } = this.#context;
-    archiveClock.observe(all);
+    this.#context.archiveClock.observe(all);
     const chains = ownChains(this.#context, all);
-    const isExpired = ({ archiveClockMs = 0 }: Manifest) =>
-      archiveClock.nowMs - archiveClockMs >= settings.retentionMs;
-    return { chains, holes: holesOf(chains, isExpired) };
+    return { chains, holes: holesOf(chains, (full) => this.#isExpired(full)) };
+  }
+
+  #isExpired({ archiveClockMs = 0 }: Manifest): boolean {
+    const { archiveClock, settings } = this.#context;
+    return archiveClock.nowMs - archiveClockMs >= settings.retentionMs;
   }
 
   /** Archives as much of the hole as this member's log contains. Returns false if that is nothing. */

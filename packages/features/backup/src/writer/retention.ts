@@ -18,7 +18,6 @@ import {
   type Manifest,
   manifestName,
   orObjectError,
-  type Point,
   parseName,
   resetAfter,
   supersedingFull,
@@ -65,9 +64,14 @@ export function planRetention(
 ): Removal[] {
   const usable = allChains.filter(isUsable);
   const own = usable.filter((chain) => isSameCluster(clusterOf(chain), policy.clusterId));
-  // Both clocks must agree, so that no jump of the wall clock expires a recent snapshot.
-  const isExpired = ({ timeMs, archiveClockMs = 0 }: Point): boolean =>
-    Math.min(now.timeMs - timeMs, now.archiveClockMs - archiveClockMs) >= policy.windowMs;
+  const recent = own
+    .flatMap(({ fulls }) => fulls)
+    .filter(({ archiveClockMs = 0 }) => now.archiveClockMs - archiveClockMs < policy.windowMs);
+  // Both clocks must agree, so that no jump of the wall clock expires a recent snapshot. A writer that
+  // could not list the archive restarts its archive clock, so the earlier states must be old too.
+  const isExpired = (full: Manifest): boolean =>
+    now.timeMs - full.timeMs >= policy.windowMs &&
+    !recent.some((one) => one === full || (one.index < full.index && one.revision < full.revision));
   const kept = fullsToKeep(own, policy.keepDaily, isExpired);
   // Keep a full snapshot of the chain that followed a reset. Otherwise the reset could no longer be
   // detected.

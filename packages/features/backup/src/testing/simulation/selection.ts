@@ -7,6 +7,7 @@ import {
   findRestorePoint,
   isUsable,
   manifestName,
+  parseName,
   type Target,
   type UsableChain,
 } from "@kvorum/archive";
@@ -43,7 +44,7 @@ export async function checkSelection(
   for (const target of targets) {
     reader.reads = new Map();
     const selected = await orMessage(reader.restore(chains, target, ""));
-    const reads = [...reader.reads.keys()];
+    const reads = [...reader.reads.keys()].flatMap(withManifest);
     const label = `${JSON.stringify(target)} gives ${JSON.stringify(selected)}`;
     if (typeof selected === "string" || selected.warning !== null || target.kind === "latest") {
       for (const chain of provenCopies(cluster, chains, target)) {
@@ -78,6 +79,12 @@ export async function checkSelection(
       return typeof (await orMessage(reader.restore(chains, point.stop, name))) === "string";
     }
   }
+}
+
+/** A restore also needs the manifest of each snapshot that it reads, which the listing has cached. */
+function withManifest(name: string): string[] {
+  const parsed = parseName(name);
+  return parsed?.kind === "full-data" ? [name, manifestName(parsed.chain, parsed.index)] : [name];
 }
 
 /** The objects that show where and when a chain ends. */
