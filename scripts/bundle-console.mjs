@@ -47,7 +47,8 @@ export async function bundleConsole() {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   for (const [name, contents] of files) {
-    writeFileSync(join(folder, `${name}.gz`), gzipSync(contents, { level: 9 }));
+    // A lower memLevel gives shorter deflate blocks, which suit these files better.
+    writeFileSync(join(folder, `${name}.gz`), gzipSync(contents, { level: 9, memLevel: 6 }));
   }
   writeFileSync(join(folder, "LICENSES.txt"), librariesIn(metafile).map(licenseOf).join("\n\n"));
 }
