@@ -7,6 +7,7 @@ import { AssertionError } from "@kvorum/base";
 import type { Core } from "./core.ts";
 import { followerText, hex, snapshotPosition } from "./logging.ts";
 import {
+  countWithin,
   createMessage,
   type Entry,
   isEmptySnapshot,
@@ -64,9 +65,17 @@ function trySendArchived(core: Core, progress: Progress, empty: EmptyAppend): bo
   const archived = archive.entriesFor(progress, maxMessageBytes);
   if (archived === "pending") return false;
   if (archived === "compacted") return trySendSnapshot(core, progress);
-  const entries = isWindowFull ? [] : archived.entries;
+  const entries = isWindowFull ? [] : extendFromLog(core, archived.entries);
   sendAppend(core, progress, archived.previousTerm, entries, false);
   return true;
+}
+
+/** Fills the message from the log, so that a new leader's first commit needs no further round trip. */
+function extendFromLog({ config, log }: Core, archived: readonly Entry[]): readonly Entry[] {
+  const following = log.entriesFrom(archived.at(-1)!.Index + 1, config.maxMessageBytes);
+  if (typeof following === "string") return archived;
+  const entries = archived.concat(following);
+  return entries.slice(0, countWithin(entries, config.maxMessageBytes));
 }
 
 function sendAppend(

@@ -25,7 +25,7 @@ function setUp(retainedCount: number) {
   const age = (): void => recent.tick(() => state.confState);
   /** The last entry that has left memory, and the last one that a follower must have. */
   const positions = () => [log.firstIndex() - 1, recent.start.index];
-  return { age, apply, positions, state };
+  return { age, apply, positions, recent, state };
 }
 
 test("under load, memory holds the retained number of entries, or a quarter more", () => {
@@ -40,13 +40,14 @@ test("under load, memory holds the retained number of entries, or a quarter more
 });
 
 test("old entries leave memory, but a follower that lacks them still needs no snapshot", () => {
-  const { age, apply, positions } = setUp(100);
+  const { age, apply, positions, recent } = setUp(100);
   apply(50);
   age();
   apply(10);
   assert.deepEqual(positions(), [0, 0]);
   age();
   assert.deepEqual(positions(), [50, 0]);
+  assert.equal(recent.ring.entriesFrom(2, Infinity)?.entries.at(-1)?.Index, 50);
   age();
   apply(66);
   assert.deepEqual(positions(), [60, 26]);

@@ -7,6 +7,7 @@ import { MemoryStorage, type Message, MessageType, RawNode } from "@kvorum/raft"
 import { MemoryFileSystem, purgeSegments, Wal } from "@kvorum/storage";
 import type { Disk } from "../disk/disk.ts";
 import { recordLog } from "../testing/fakes.ts";
+import { EntryRing } from "./entry-ring.ts";
 import { WalCatchUp } from "./wal-catch-up.ts";
 
 const directory = "/wal";
@@ -56,7 +57,10 @@ function leader(catchUpLogBytes: number, sizeInUseBytes = 0, segmentBytes = 8192
     backend: { sizeInUseBytes },
     directory: { walDirectory: directory },
   };
-  const recentLog = { start: { index: Number.POSITIVE_INFINITY, term: null as number | null } };
+  const recentLog = {
+    ring: new EntryRing(),
+    start: { index: Number.POSITIVE_INFINITY, term: null as number | null },
+  };
   const scheduler = new Scheduler({ clock: time, timers: time });
   const catchUp = new WalCatchUp({
     recentLog,
@@ -183,12 +187,9 @@ test("a corrupt segment is logged, and the follower is sent a snapshot", () => {
   assert.match(lines.at(-1)!, /^warn: failed to read the WAL/);
 });
 
-test("raft replaces a follower's long conflicting tail from the WAL after a few probes", () => {
-  const { catchUp, log, state, time } = leader(1e6);
-  const stale = new MemoryStorage();
+/** Elects the site's member, and returns its exchange with a follower that has `stale`. */
+function replicate({ catchUp, log, state, time }: ReturnType<typeof leader>, stale: MemoryStorage) {
   stale.setInitialConfState(confState);
-  stale.append(entries(1, 800, 1));
-  stale.setHardState({ term: 1, vote: 0n, commit: 480 });
   const storages = [log, stale];
   const nodes = storages.map(
     (storage, i) =>
@@ -217,6 +218,32 @@ test("raft replaces a follower's long conflicting tail from the WAL after a few 
       }
     }
   }
+  return messages;
+}
+
+test("a new leader sends the ring's entries with its first entry, and does not read the WAL", () => {
+  for (const [lag, sizes] of [
+    [5, [6]],
+    [20, [18, 3]],
+  ] as const) {
+    const site = leader(1e6);
+    site.recentLog.start = { index: 0, term: 0 };
+    site.recentLog.ring.add(entries(901, 100, 2));
+    const stale = new MemoryStorage();
+    stale.append([...entries(1, 500, 1), ...entries(501, 500 - lag, 2)]);
+    const appends = replicate(site, stale).filter(
+      (one) => one.entries.length > 0 && one.index < 1000,
+    );
+    assert.deepEqual([...new Set(appends.map((one) => one.entries.length))], sizes);
+    assert.deepEqual([stale.term(1001), site.lines], [3, []]);
+  }
+});
+
+test("raft replaces a follower's long conflicting tail from the WAL after a few probes", () => {
+  const stale = new MemoryStorage();
+  stale.append(entries(1, 800, 1));
+  stale.setHardState({ term: 1, vote: 0n, commit: 480 });
+  const messages = replicate(leader(1e6), stale);
   assert.deepEqual(
     [500, 501, 800, 1001].map((index) => stale.term(index)),
     [1, 2, 2, 3],

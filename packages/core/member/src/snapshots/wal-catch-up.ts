@@ -31,7 +31,7 @@ const GRACE_MS = 120_000;
 export interface WalCatchUpOptions {
   readonly disk: Pick<Disk, "backend" | "directory" | "fileSystem" | "log" | "wal">;
   readonly settings: Pick<MemberSettings, "catchUpLogBytes">;
-  readonly recentLog: Pick<RecentLog, "start">;
+  readonly recentLog: Pick<RecentLog, "ring" | "start">;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Pick<Logger, "info" | "warn">;
@@ -70,8 +70,12 @@ export class WalCatchUp implements LogArchive {
     maxBytes: number,
   ): ReturnType<LogArchive["entriesFor"]> {
     if (this.#hasStopped) return "pending";
-    const { disk } = this.#options;
+    const { disk, recentLog } = this.#options;
     const known = this.#followers.get(id);
+    if (known === undefined && next > recentLog.start.index) {
+      const recent = recentLog.ring.entriesFrom(next, maxBytes);
+      if (recent !== null) return recent;
+    }
     const catchUp = known !== undefined && next > known.start.index ? known : this.#admit(id, next);
     if (catchUp === null || catchUp.needsSnapshot) {
       this.#start(id, disk.log.snapshot().metadata!);
