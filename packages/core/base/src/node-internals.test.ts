@@ -18,6 +18,7 @@ import {
   overrideHttpClose,
   rawSocketOf,
   readIntoBuffer,
+  restartReading,
   resumeHttpSocket,
   setReadableHighWaterMark,
   stopReading,
@@ -119,7 +120,7 @@ test("setReadableHighWaterMark() leaves the mark for writes unchanged", async (t
   assert.deepEqual([socket.readableHighWaterMark, socket.writableHighWaterMark], [123, before]);
 });
 
-test("stopReading() leaves further input in the kernel", async (t) => {
+test("stopReading() leaves further input in the kernel until restartReading()", async (t) => {
   const { client, socket } = await connection(t);
   socket.on("data", () => stopReading(socket));
   client.on("error", () => {}).write("a");
@@ -127,6 +128,8 @@ test("stopReading() leaves further input in the kernel", async (t) => {
   await new Promise((resolve) => client.setNoDelay().write("b", resolve));
   for (let i = 0; i < 10; i++) await setImmediate();
   assert.equal(socket.bytesRead, 1);
+  restartReading(socket);
+  assert.equal(String(await once(socket, "data")), "b");
 });
 
 test("rawSocketOf() returns the connection below a TLS socket", async (t) => {

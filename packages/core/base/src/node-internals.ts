@@ -16,6 +16,8 @@ interface StreamHandle {
   readonly fd?: number;
   readonly bytesWritten?: number;
   readonly writeQueueSize?: number;
+  readonly reading?: boolean;
+  readStart?(): number;
   readStop?(): number;
   useUserBuffer?(buffer: Uint8Array): void;
 }
@@ -110,6 +112,13 @@ export function stopReading(socket: Socket): void {
   else handle.readStop();
 }
 
+/** Undoes `stopReading`. If Node.js has stopped reading too, it restarts when its buffers drain. */
+export function restartReading(socket: Socket): void {
+  const handle = handleOf(socket);
+  if (handle?.readStart === undefined) socket.resume();
+  else if (handle.reading === true && socket.readable) handle.readStart();
+}
+
 /**
  * Returns the connection that a server-side TLS socket wraps. If the result is null, the caller
  * must reject the connection.
@@ -124,10 +133,10 @@ export function listeningDescriptorOf(server: Server): number {
 }
 
 /**
- * Returns the descriptor of the connection that carries a TLS socket, or -1 if it is closed or has
- * none. Bytes written to it bypass the encryption.
+ * Returns the descriptor of the connection that carries a socket, or -1 if it is closed or has
+ * none. Bytes written to it bypass any encryption.
  */
-export function transportDescriptorOf(socket: TLSSocket): number {
+export function transportDescriptorOf(socket: Socket): number {
   return handleOf(socket)?.fd ?? -1;
 }
 

@@ -38,6 +38,8 @@ export interface HttpCall {
   readonly isOpen: boolean;
   /** Output that the client has not accepted yet. */
   readonly bufferedBytes: number;
+  /** The connection's descriptor, or -1 while output waits for flow control instead of the socket. */
+  readonly outputDescriptor: number;
   /** Returns the first value of a header. `name` must be lowercase. */
   header(name: string): string | undefined;
   /**
@@ -136,6 +138,12 @@ export class HttpStream extends Http2Stream implements HttpCall {
 
   get peer(): Peer {
     return this.#server.peer;
+  }
+
+  get outputDescriptor(): number {
+    const { sending } = this.#http;
+    const hasWindow = sending.window > 0 && sending.streamWindow(this) > 0;
+    return hasWindow ? (this.peer.descriptor?.() ?? -1) : -1;
   }
 
   get bufferedBytes(): number {

@@ -60,6 +60,8 @@ export interface Peer {
    * name, and null if there is no certificate.
    */
   readonly tlsCommonName: string | null;
+  /** Returns the connection's file descriptor, or -1 if it is closed or has none. */
+  readonly descriptor?: () => number;
 }
 
 /** A call with one request and one response. Only one of the response methods takes effect. */

@@ -143,7 +143,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
       maxBytes: limits.maxJsonValueBytes,
       pause: () => {
         this.#stopWatchingBody();
-        exchange.pauseBody();
+        exchange.pauseBody(true);
       },
       resume: () => {
         this.#watchBody();

@@ -12,7 +12,7 @@ import type { IncomingMessage } from "node:http";
 import { createRequire } from "node:module";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { takenBytes } from "@kvorum/base/node-internals";
+import { takenBytes, transportDescriptorOf } from "@kvorum/base/node-internals";
 import type * as ws from "ws";
 import type { WebSocket, WebSocketServer } from "ws";
 import { corkUntilNextTick } from "../http/cork.ts";
@@ -112,6 +112,10 @@ class WebSocketExchange implements HttpExchange {
 
   get takenBytes(): number {
     return takenBytes(this.#socket);
+  }
+
+  get outputDescriptor(): number {
+    return transportDescriptorOf(this.#socket);
   }
 
   header(name: string): string | undefined {

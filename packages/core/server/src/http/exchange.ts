@@ -64,6 +64,8 @@ export interface HttpExchange extends Requester {
    * single long write.
    */
   readonly takenBytes: number;
+  /** The descriptor of the socket for which pending output waits, or -1. */
+  readonly outputDescriptor?: number;
   end(): void;
   /** Aborts the connection or stream, so that the client sees an incomplete response. */
   destroy(): void;
@@ -86,6 +88,10 @@ export interface HttpExchange extends Requester {
    * never called, the body is discarded.
    */
   readBody(reader: BodyReader): void;
-  pauseBody(): void;
+  /**
+   * @param stopsReadAhead - leaves further input in the kernel. This saves memory, but hides a
+   *   disconnect until `resumeBody` is called.
+   */
+  pauseBody(stopsReadAhead?: boolean): void;
   resumeBody(): void;
 }

@@ -401,3 +401,22 @@ for (const order of ["before", "after"]) {
     await closed;
   });
 }
+
+test("a body that is paused without read-ahead stays in the kernel until it resumes", async (t) => {
+  const { next, open } = await start(t);
+  const client = open();
+  t.after(() => client.destroy());
+  client.write("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\na");
+  const exchange = await next();
+  let body = "";
+  exchange.readBody({ onChunk: (chunk) => (body += Buffer.from(chunk)), onEnd: () => {} });
+  await until(() => body === "a");
+  exchange.pauseBody(true);
+  const socket = exchange.connection as Socket;
+  const { bytesRead } = socket;
+  await new Promise((resolve) => client.write("bc", resolve));
+  for (let i = 0; i < 5; i++) await setImmediate();
+  assert.equal(socket.bytesRead, bytesRead);
+  exchange.resumeBody();
+  await until(() => body === "abc");
+});

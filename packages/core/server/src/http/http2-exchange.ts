@@ -68,6 +68,10 @@ export class Http2Exchange implements HttpExchange {
     return this.#writtenBytes - this.#call.bufferedBytes;
   }
 
+  get outputDescriptor(): number {
+    return this.#call.outputDescriptor;
+  }
+
   header(name: string): string | undefined {
     return name === "host" ? this.#call.authority : this.#call.header(name);
   }

@@ -3,7 +3,13 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { overrideHttpClose, stopReading, takenBytes } from "@kvorum/base/node-internals";
+import {
+  overrideHttpClose,
+  restartReading,
+  stopReading,
+  takenBytes,
+  transportDescriptorOf,
+} from "@kvorum/base/node-internals";
 import { abortResponse, clientCommonName, RequestPipeline } from "@kvorum/net";
 import { corkUntilNextTick } from "./cork.ts";
 import type { BodyReader, HttpExchange } from "./exchange.ts";
@@ -20,6 +26,7 @@ export class NodeExchange implements HttpExchange {
   #respondsAfterHalfClose: boolean | null = null;
   #isDone = false;
   #isGone = false;
+  #hasStoppedReading = false;
   /** Callbacks to run when the client disconnects. */
   readonly #watchers: (() => void)[] = [];
 
@@ -110,6 +117,10 @@ export class NodeExchange implements HttpExchange {
     return takenBytes(this.#request.socket);
   }
 
+  get outputDescriptor(): number {
+    return transportDescriptorOf(this.#request.socket);
+  }
+
   header(name: string): string | undefined {
     const value = this.#request.headers[name];
     return Array.isArray(value) ? value.join(", ") : value;
@@ -175,11 +186,16 @@ export class NodeExchange implements HttpExchange {
     this.#request.on("end", () => reader.onEnd());
   }
 
-  pauseBody(): void {
+  pauseBody(stopsReadAhead = false): void {
     this.#request.pause();
+    if (!stopsReadAhead) return;
+    this.#hasStoppedReading = true;
+    stopReading(this.#request.socket);
   }
 
   resumeBody(): void {
+    if (this.#hasStoppedReading) restartReading(this.#request.socket);
+    this.#hasStoppedReading = false;
     this.#request.resume();
   }
 

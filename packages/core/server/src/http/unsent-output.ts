@@ -2,8 +2,9 @@
 
 import type { BufferBudget, BufferHolder } from "./buffer-budget.ts";
 import type { HttpExchange } from "./exchange.ts";
+import { type MeasuredOutput, outputProgress } from "./output-progress.ts";
 
-type Exchange = Pick<HttpExchange, "bufferedBytes" | "destroy" | "remoteAddress" | "takenBytes">;
+type Exchange = MeasuredOutput & Pick<HttpExchange, "destroy" | "remoteAddress">;
 
 export class UnsentOutput implements BufferHolder {
   readonly remoteAddress: string;
@@ -29,7 +30,7 @@ export class UnsentOutput implements BufferHolder {
   }
 
   get progress(): number | null {
-    return this.#exchange.bufferedBytes > 0 ? this.#exchange.takenBytes : null;
+    return outputProgress(this.#exchange);
   }
 
   /** Call after a write, or with the change in the memory that has not been written yet. */

@@ -1,6 +1,6 @@
 /**
  * C library calls that Node.js does not expose: locking and releasing memory, scheduler time
- * slices, exiting, shared ports and accepting connections.
+ * slices, exiting, shared ports, accepting connections and measuring send queues.
  */
 
 import { readFileSync } from "node:fs";
@@ -174,6 +174,19 @@ const IPV6_V6ONLY = 26;
 export function connectionAcceptor(): (listener: number) => number {
   const accept = new Library("accept4").call("int accept4(int, void *, void *, int)");
   return (listener) => accept(listener, null, null, SOCKET_FLAGS);
+}
+
+const SIOCOUTQ = 0x5411;
+
+/**
+ * Returns a function that counts the bytes that a socket's peer has not acknowledged. The function
+ * returns 0 if the socket does not report them.
+ * @throws SystemCallError
+ */
+export function sendQueueReader(): (descriptor: number) => number {
+  const control = new Library("ioctl").call("int ioctl(int, unsigned long, void *)");
+  const result = new Int32Array(1);
+  return (descriptor) => (control(descriptor, SIOCOUTQ, result) === 0 ? result[0]! : 0);
 }
 
 /**
