@@ -4,9 +4,8 @@
  * has therefore observed each write at about the time that it was made.
  */
 
-import { CLOCK_TOLERANCE_MS } from "@kvorum/archive/settings";
+import { CLOCK_TOLERANCE_MS, MEMBER_LAG_MS } from "@kvorum/archive/settings";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
-import { CLOCK_SAMPLE_MS, MAX_SILENCE_MS } from "./limits.ts";
 
 type Host = Pick<ExtensionHost, "clock" | "replica">;
 
@@ -24,7 +23,7 @@ export class EpochClock {
 
   /** Contact with the leader is not enough, because a member that is catching up has it too. */
   get isCurrent(): boolean {
-    return this.#host.clock.monotonicMs() - this.#caughtUpMs <= CLOCK_SAMPLE_MS + MAX_SILENCE_MS;
+    return this.#host.clock.monotonicMs() - this.#caughtUpMs <= MEMBER_LAG_MS;
   }
 
   /** Waits until the member has applied all committed entries. Call it every CLOCK_SAMPLE_MS. */

@@ -26,7 +26,5 @@ export const FAILURE_LOG_INTERVAL_MS = 60_000;
 export const STATUS_ERROR_CHARACTERS = 600;
 /** How often the member checks whether it is behind, and whether its wall clock has jumped. */
 export const CLOCK_SAMPLE_MS = 1000;
-/** After a longer suspension or silence of the leader, the member may have seen writes late. */
-export const MAX_SILENCE_MS = 2000;
 /** How long a shutdown waits for the last entries to be archived. */
 export const FLUSH_TIMEOUT_MS = 10_000;

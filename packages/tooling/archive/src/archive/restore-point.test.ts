@@ -202,3 +202,17 @@ test("a chain is not listed as current while its writer is behind the cluster", 
   sketch.heartbeat(1);
   assert.equal(await currentAt(), new Date(sketch.timeMs).toISOString());
 });
+
+test("an unreadable old manifest stops only the times that a clock passed twice", async () => {
+  const sketch = new SketchedArchive();
+  sketch.destination.unreadable.add(manifestName(sketch.startChain(), 5));
+  sketch.segment(1, 1);
+  const { timeMs } = sketch.full();
+  for (let i = 0; i < 4; i++) sketch.segment(1, 1);
+  sketch.full();
+  sketch.jumpClock(-2);
+  for (let i = 0; i < 4; i++) sketch.segment(1, 1);
+  assert.equal(await warningAt(sketch, timeMs + 1.5 * HOUR_MS), "7: null");
+  await assert.rejects(warningAt(sketch, timeMs + 3.5 * HOUR_MS), /unreadable.* --index 9 /);
+  assert.equal(await warningAt(sketch, timeMs + 5.5 * HOUR_MS), "13: null");
+});

@@ -18,6 +18,7 @@ import {
   lastConfirmed,
   mayShareLog,
   problemsOf,
+  relatedChains,
   type Stop,
   type Unreadable,
   type UsableChain,
@@ -91,9 +92,7 @@ export function pointIn(
   stop: Stop,
   copies = new Copies(archive, stop),
 ): RestorePoint {
-  const denials: Denial[] = chains
-    .filter((other) => mayShareLog(other, chain))
-    .flatMap(({ unreadable }) => unreadable.filter(({ kind }) => kind !== "heartbeat"));
+  const denials = relatedChains(chain, chains).flatMap(denialsOf);
   async function findCopies() {
     await copies.add(chain);
     const found: UsableChain[] = [];
@@ -107,6 +106,18 @@ export function pointIn(
     return found;
   }
   return { chain, stop, revision: null, timeMs: null, warning: null, findCopies, denials };
+}
+
+/** A snapshot matters as far as its log reaches, because the later snapshots may be corrupt. */
+function denialsOf({ unreadable, segments }: Chain): Denial[] {
+  const logEnd = (index: number): number =>
+    segments.reduce(
+      (end, { first, last }) => (first <= end + 1 ? Math.max(end, last) : end),
+      index,
+    );
+  return unreadable
+    .filter(({ kind }) => kind !== "heartbeat")
+    .map((one) => (one.kind === "manifest" ? { ...one, last: logEnd(one.first) } : one));
 }
 
 interface Search {
@@ -152,7 +163,7 @@ async function findLatest(search: Search): Promise<RestorePoint> {
     else if (denied instanceof BackupError)
       throw olderChainError(`chain ${other.name} may be newer, but ${denied.message}`, chain);
   }
-  await rejectNewerFragment(chain, chains, copies);
+  await rejectNewerFragment(search, chain, copies);
   const { index: value, revision, timeMs } = chain.end;
   return { ...pointIn(archive, chains, chain, { kind: "index", value }, copies), revision, timeMs };
 }
@@ -165,7 +176,7 @@ async function findTime(search: Search, timeMs: number): Promise<RestorePoint> {
   if (error !== null) throw error;
   const confirmed = lastConfirmed(chain);
   if (matching.includes(chain) && point.index === confirmed.index && timeMs > confirmed.timeMs) {
-    await rejectNewerFragment(chain, chains, copies);
+    await rejectNewerFragment(search, chain, copies);
     const next = chains
       .filter(isUsable)
       .find(
@@ -206,18 +217,22 @@ function describeTarget(target: Target): string {
 
 /** Prevents a silent restore of old data if the newest chain has lost its full snapshots. */
 async function rejectNewerFragment(
+  { chains, matching }: Search,
   chain: UsableChain,
-  chains: readonly Chain[],
   copies: Copies,
 ): Promise<void> {
-  const confirmed = lastConfirmed(chain);
+  // Hosts can prefer different copies, and the clock of one copy may be wrong.
+  const ends = [chain, ...matching.filter((one) => one.lastIndex === chain.lastIndex)].map(
+    lastConfirmed,
+  );
   for (const other of chains) {
     if (other.fulls.length > 0) continue;
-    const isNewer =
+    const isNewer = ends.every((confirmed) =>
       other.end === null
         ? other.problems.length > 0 &&
           chainStartMs(other.name) > confirmed.timeMs - CLOCK_TOLERANCE_MS
-        : compareAge(other.end, confirmed) > 0;
+        : compareAge(other.end, confirmed) > 0,
+    );
     if (!isNewer) continue;
     if (other.lastIndex > chain.lastIndex || (await copies.add(other)) !== "same")
       throw olderChainError(noFull(other), chain);

@@ -44,7 +44,7 @@ const load: LoadState = async ({ archive, full }) => {
 /**
  * Writes chains A, B, ... that start at index 0 and revision 0, with one entry per hour. Each word
  * is a segment, in which a letter is a put and "_" is a login. The word "#" is a full snapshot,
- * "!" is a restart of the writer, and "~" is a heartbeat.
+ * "!" is a restart of the writer, "<" sets its clock back by a day, and "~" is a heartbeat.
  */
 async function write(logs: readonly string[], recipients: readonly string[][] = []) {
   const { archive, destination } = new SketchedArchive();
@@ -61,6 +61,7 @@ async function write(logs: readonly string[], recipients: readonly string[][] = 
     let anchor = { index: 0, sha256: "start" };
     for (const word of `# ${log}`.split(" ")) {
       if (word === "!") writer.clockEpoch++;
+      else if (word === "<") writer.jumpClock(-24);
       else if (word === "~") writer.heartbeat(1);
       else if (word === "#") {
         chain.fulls.push({ ...writer.full(), anchor });
@@ -192,6 +193,15 @@ test("a time selects a copy whose writer was running, or else the one that saw m
   assert.equal(await (await write(["a ! bcd", "a b ! cd"])).restore(hour(3.5)), "B2?");
   assert.equal(await (await write(["a ! bcd", "a b c"])).restore(hour(3.5)), "B3?");
   assert.equal(await (await write(["a ! bcd", "a x y"])).restore(hour(3.5)), "A1?");
+});
+
+test("a copy whose clock went back does not move a time to a later state", async () => {
+  assert.equal(await (await write(["a ! bcd", "a < b c d"])).restore(hour(1.5)), "A1?");
+});
+
+test("a copy that passed a time twice is not overruled by one that ended before it", async () => {
+  const { restore } = await write(["a ! bcd < e", "a"]);
+  assert.match(await restore(hour(2.5)), /more than once/);
 });
 
 test("an unreadable object does not change the index of a time", async () => {
