@@ -63,7 +63,7 @@ export class ArchiverLink {
           ? { index: applied.index, revision, ...this.clock.read() }
           : null;
       },
-      settledIndex: () => this.marks.settledIndex,
+      settled: () => this.marks.settled,
       marksFrom: (index, count) => this.#afterSync(this.marks.from(index, count)),
       catchUp: async () => {
         const error = await this.clock.catchUp();

@@ -129,7 +129,7 @@ export class Backups {
   async flush(): Promise<void> {
     if (this.#startMs === null || this.#host.failure !== null) return;
     const { index } = this.link.mark();
-    if (index > this.link.marks.settledIndex) await this.link.flush(this.#settledChain);
+    if (index > this.link.marks.settled.index) await this.link.flush(this.#settledChain);
   }
 
   /** Calls the archiver once per interval while this member is the writer. */
@@ -246,7 +246,7 @@ export class Backups {
     this.#settledChain = neededIndex === null ? null : chain;
     if (archived !== null) this.link.marks.archived(archived.index);
     if (archived !== null && neededIndex !== null) {
-      this.link.marks.settle(archived.index);
+      this.link.marks.settle(archived.index, chain);
       this.#retention.firstIndex = neededIndex;
     }
     if (lastFull !== null) {

@@ -3,7 +3,7 @@
  * timestamps.
  */
 
-import type { Mark } from "../writer/protocol.ts";
+import type { Mark, Settled } from "../writer/protocol.ts";
 import { MAX_MARKS } from "./limits.ts";
 
 export class TimeMarks {
@@ -12,8 +12,8 @@ export class TimeMarks {
   #archivedIndex = 0;
   #droppedIndex = 0;
 
-  /** The argument of the last `settle`. */
-  settledIndex = 0;
+  /** The arguments of the last `settle`. */
+  settled: Settled = { index: 0, chain: null };
 
   get archivedIndex(): number {
     return this.#archivedIndex;
@@ -50,8 +50,8 @@ export class TimeMarks {
   }
 
   /** Drops the marks up to `index`, because no earlier entry remains to be archived. */
-  settle(index: number): void {
-    this.settledIndex = index;
+  settle(index: number, chain: string | null): void {
+    this.settled = { index, chain };
     const start = this.#marks.findIndex((mark) => mark.index > index);
     const dropped = this.#marks.splice(0, start < 0 ? this.#marks.length - 1 : start);
     this.#droppedIndex = dropped.at(-1)?.index ?? this.#droppedIndex;

@@ -109,8 +109,8 @@ export interface MemberCalls {
   currentMark(): Promise<Mark>;
   /** Returns the state with the current time, or null if the member may be out of date. */
   confirm(): Point | null;
-  /** The end of the archive when `neededIndex` was last reported; 0 if it never was. */
-  settledIndex(): number;
+  /** The end of the archive when `neededIndex` was last reported; index 0 if it never was. */
+  settled(): Settled;
   /** Returns up to `count` marks at or after `index`, oldest first. */
   marksFrom(index: number, count: number): Promise<readonly Mark[]>;
   /** Waits until the member has applied all committed entries, and returns its state. */
@@ -163,4 +163,10 @@ export interface JobCalls {
     member: MemberFacts,
     full: Manifest,
   ): Promise<Damage | null>;
+}
+
+/** The index up to which a member has released its log, and the chain that held that index. */
+export interface Settled {
+  readonly index: number;
+  readonly chain: string | null;
 }
