@@ -187,18 +187,13 @@ export class GatewayCall implements UnaryCall, StreamCall {
         this.#bookIncomplete();
       },
       onEnd: () => {
-        if (this.#phase === "reading") this.#upload.complete(() => this.#endBody());
-        else this.#endBody();
+        this.#isBodyComplete = true;
+        this.#stopWatchingBody();
+        if (this.#phase === "over") return;
+        this.#body.end();
+        this.#read();
       },
     });
-  }
-
-  #endBody(): void {
-    this.#isBodyComplete = true;
-    this.#stopWatchingBody();
-    if (this.#phase === "over") return;
-    this.#body.end();
-    this.#read();
   }
 
   /**
@@ -456,7 +451,9 @@ export class GatewayCall implements UnaryCall, StreamCall {
     // Drop trailing bytes such as a newline, so that a running call is not evicted as incomplete.
     this.#body.drop();
     this.#countReceived(this.#request.length);
-    this.#runHandler(this.#request);
+    this.#upload.complete(() => {
+      if (this.isOpen) this.#runHandler(this.#request!);
+    });
   }
 
   #readStream(): void {

@@ -67,7 +67,6 @@ const NEWLINE: Uint8Array = Buffer.from("\n");
 
 class WebSocketExchange implements HttpExchange {
   readonly via = "http";
-  readonly mayHaveLeft = false;
   readonly method = "POST";
   readonly target: string;
   readonly headers: readonly (readonly [string, string])[];
@@ -104,6 +103,10 @@ class WebSocketExchange implements HttpExchange {
       if (!this.#isDone) this.#onGone?.();
       this.#isDone = true;
     });
+  }
+
+  get mayHaveLeft(): boolean {
+    return this.#webSocket.readyState !== this.#webSocket.OPEN;
   }
 
   get bufferedBytes(): number {

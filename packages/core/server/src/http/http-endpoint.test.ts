@@ -420,3 +420,14 @@ test("a body that is paused without read-ahead stays in the kernel until it resu
   exchange.resumeBody();
   await until(() => body === "abc");
 });
+
+test("a client may have left as soon as its socket fails, before the close event", async (t) => {
+  const { next, open } = await start(t);
+  const client = open();
+  t.after(() => client.destroy());
+  client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+  const exchange = await next();
+  assert.equal(exchange.mayHaveLeft, false);
+  (exchange.connection as Socket).destroy();
+  assert.equal(exchange.mayHaveLeft, true);
+});

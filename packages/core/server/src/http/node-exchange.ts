@@ -102,7 +102,9 @@ export class NodeExchange implements HttpExchange {
   }
 
   get mayHaveLeft(): boolean {
-    return this.#request.socket.readableEnded;
+    const { socket } = this.#request;
+    // After a reset, a TLS socket emits `close` only in a later event-loop iteration.
+    return socket.readableEnded || socket.destroyed;
   }
 
   get hasBegun(): boolean {

@@ -115,6 +115,7 @@ export class Harness {
   readonly registry = new MetricsRegistry();
   readonly metrics: ServerMetrics = createServerMetrics(this.registry);
   readonly logLines: string[] = [];
+  readonly buffers: HttpBuffers;
   readonly edges: HttpServers;
   readonly ports: { client: number; metrics: number; peer: number } = {
     client: 0,
@@ -123,7 +124,8 @@ export class Harness {
   };
   readonly #listeners: net.Server[] = [];
 
-  private constructor(config: Partial<ServerConfig>) {
+  private constructor(config: Partial<ServerConfig>, limitBytes: number) {
+    this.buffers = new HttpBuffers({ timers: this.timers, limitBytes });
     const clock: Clock = { monotonicMs: () => 0, wallMs: () => 0 };
     const defaults = {
       maxRequestBytes: 1_572_864,
@@ -135,7 +137,7 @@ export class Harness {
       clientTls: { clientCertAuth: false } as ServerConfig["clientTls"],
     };
     this.edges = createHttpEdges({
-      buffers: new HttpBuffers({ timers: this.timers }),
+      buffers: this.buffers,
       config: { ...defaults, ...config },
       probe: this.probe,
       routes: this.routes,
@@ -161,8 +163,11 @@ export class Harness {
     });
   }
 
-  static async start(config: Partial<ServerConfig> = {}): Promise<Harness> {
-    const harness = new Harness(config);
+  static async start(
+    config: Partial<ServerConfig> = {},
+    memoryLimitBytes = Infinity,
+  ): Promise<Harness> {
+    const harness = new Harness(config, memoryLimitBytes);
     harness.ports.client = await harness.#listen(harness.edges.client);
     harness.ports.metrics = await harness.#listen(harness.edges.metrics);
     harness.ports.peer = await harness.#listen(harness.edges.peer);
