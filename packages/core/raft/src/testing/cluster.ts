@@ -120,6 +120,12 @@ export class SimulatedMember {
   #refreshSnapshot(): void {
     const { durable, machineIndex, confState } = this;
     if (machineIndex > durable.lastIndex() || machineIndex < durable.firstIndex()) return;
+    // An entry that was applied early may not have replaced a conflicting one in storage yet.
+    if (
+      machineIndex > snapshotIndex(durable.keptSnapshot()) &&
+      machineIndex > this.node.storedIndex
+    )
+      return;
     // A restart treats the snapshot as applied, so its index must be stored as committed.
     const state = durable.hardState();
     if (state.commit < machineIndex) durable.setHardState({ ...state, commit: machineIndex });

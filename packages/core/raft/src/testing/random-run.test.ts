@@ -25,3 +25,7 @@ test("a cluster keeps every invariant through random faults and recovers afterwa
     assert.ok(count > (seeds.length - 1) / 2, `only ${count} ${what}`);
   }
 });
+
+test("an entry that was applied early enters no snapshot while storage has a conflicting one", () => {
+  assert.doesNotThrow(() => randomRun(892203306, STEPS));
+});
