@@ -3,22 +3,12 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { kv, lease } from "@kvorum/client";
-import { freePorts, type MemberProcess, repositoryRoot, ServerChild, until } from "@kvorum/testkit";
-import { clientOf } from "./stored-release.ts";
+import { type MemberProcess, repositoryRoot, ServerChild, until } from "@kvorum/testkit";
+import { clientOf, startWithConsul } from "./stored-release.ts";
 
 const NODE_KEY = "kvorum/catalog/nodes/h1";
 /** Members remove a host 72 hours after it has failed, so the fixture's time is in the future. */
 const FAILED_AT_MS = Date.UTC(2200, 0);
-
-/** Starts a stopped member with the Consul API, and returns the API's URL. */
-async function startWithConsul(member: MemberProcess): Promise<string> {
-  const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
-  const { flags } = member;
-  member.flags = [...flags, `--listen-consul-urls=${url}`];
-  await member.start();
-  member.flags = flags;
-  return url;
-}
 
 /** Adds the host to the data of a stopped member. */
 export async function addFailedHost(member: MemberProcess): Promise<void> {

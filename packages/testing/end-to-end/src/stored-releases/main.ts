@@ -19,6 +19,7 @@ import {
   until,
 } from "@kvorum/testkit";
 import { corrupt } from "../recovery/damage.ts";
+import { addExternalNode } from "./external-node.ts";
 import { addFailedHost } from "./failed-host.ts";
 import { enableAuth, putSampleData, ROOT } from "./sample-data.ts";
 import { storedContent } from "./stored-content.ts";
@@ -79,6 +80,7 @@ async function writeRelease(folder: string): Promise<void> {
   const member = await prepareMember(command);
   try {
     await addFailedHost(member);
+    await addExternalNode(member);
     await member.start();
     await recordPeer(member);
     {

@@ -11,7 +11,7 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Client, type Credentials, grpcConnector } from "@kvorum/client";
-import { MemberProcess, repositoryRoot, type ServerCommand } from "@kvorum/testkit";
+import { freePorts, MemberProcess, repositoryRoot, type ServerCommand } from "@kvorum/testkit";
 
 export const RELEASES_FOLDER: string = join(
   repositoryRoot,
@@ -37,6 +37,16 @@ export function prepareMember(
     name: MEMBER_NAME,
     flags: ["--snapshot-count", "200", "--bcrypt-cost", "4", ...flags],
   });
+}
+
+/** Starts a stopped member with the Consul API, and returns the API's URL. */
+export async function startWithConsul(member: MemberProcess): Promise<string> {
+  const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+  const { flags } = member;
+  member.flags = [...flags, `--listen-consul-urls=${url}`];
+  await member.start();
+  member.flags = flags;
+  return url;
 }
 
 export function clientOf(member: MemberProcess, credentials: Credentials | null = null): Client {

@@ -14,6 +14,7 @@ import {
   until,
 } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
+import { readExternalNode } from "./external-node.ts";
 import { readFailedHost } from "./failed-host.ts";
 import { ROOT } from "./sample-data.ts";
 import { storedContent } from "./stored-content.ts";
@@ -30,6 +31,12 @@ const linesOf = (path: string): string[] => readFileSync(path, "utf8").trimEnd()
 
 test("at least one release fixture exists", () => {
   assert.ok(storedReleases().length > 0, RELEASES_FOLDER);
+});
+
+test("a node with a slash that 0.11.0 registered keeps its name and its check", async () => {
+  await using member = await prepareMember(kvorumServer()!);
+  unpackData(join(RELEASES_FOLDER, "0.11.0/clean.tar.gz"), member);
+  assert.equal(await readExternalNode(member), "rack/n1 db-1 5432 power critical");
 });
 
 for (const release of storedReleases()) {
