@@ -27,6 +27,8 @@ import { type OpenedWal, Wal } from "./wal.ts";
 const SEEDS = testSeeds(IS_DRILL ? "101-103" : "101-101");
 const RANDOM_SUBSETS = 4;
 const MIN_STATES = 1_700 * SEEDS.length;
+/** The default seeds must keep their coverage. An arbitrary seed may produce a shorter history. */
+const CHECKS_COVERAGE = process.env["KVORUM_SEEDS"] === undefined;
 
 const snapDirectory = "/data/snap";
 const directory = "/data/wal";
@@ -145,7 +147,8 @@ async function script(seed: number): Promise<Run> {
       note();
     }
   }
-  assert.ok(cuts >= 3, `seed ${seed} has only ${cuts} cuts, but writes must follow both kinds`);
+  if (CHECKS_COVERAGE)
+    assert.ok(cuts >= 3, `seed ${seed} has only ${cuts} cuts, but writes must follow both kinds`);
   return { changes, batches, promises };
 }
 
@@ -326,7 +329,9 @@ test("a member recovers all acknowledged data from every state that a power loss
       }
     }
   }
-  assert.ok(states >= MIN_STATES, `only ${states} states were built`);
-  assert.ok(secondCrashes > 340 * SEEDS.length, `only ${secondCrashes} second crashes`);
+  if (CHECKS_COVERAGE) {
+    assert.ok(states >= MIN_STATES, `only ${states} states were built`);
+    assert.ok(secondCrashes > 340 * SEEDS.length, `only ${secondCrashes} second crashes`);
+  }
   console.log(`${states} states, ${secondCrashes} second crashes`);
 });
