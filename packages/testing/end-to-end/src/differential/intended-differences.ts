@@ -97,7 +97,9 @@ export const intendedDifferences: readonly IntendedDifference[] = [
         reply.message === errorTable.LeaseNotFound.text;
       if (!isPutError) return null;
       let owed: Reply | null = null;
-      visitRangeRequests(etcdserverpb.decodeTxnRequest(step.request), (range) => {
+      const request = etcdserverpb.decodeTxnRequest(step.request);
+      for (const { requestRange: range } of operationsOf(request)) {
+        if (range === null) continue;
         const code =
           range.revision > revision
             ? "FutureRev"
@@ -105,8 +107,22 @@ export const intendedDifferences: readonly IntendedDifference[] = [
               ? "Compacted"
               : null;
         if (code !== null && errorTable[code].text === got.message) owed = errorReply(code);
-      });
+      }
       return owed;
+    },
+  },
+  {
+    id: "missing key and missing lease in a transaction",
+    reason: "3.7 checks a put's lease first, 3.4 to 3.6 its key; the comparison with 3.4 checks it",
+    releases: ["3.7"],
+    expected(step, reply, { got }) {
+      if (step.kind !== "call" || step.name !== "KV/Txn") return null;
+      if (reply.message !== errorTable.LeaseNotFound.text) return null;
+      if (got.message !== errorTable.KeyNotFound.text) return null;
+      const needsBoth = operationsOf(etcdserverpb.decodeTxnRequest(step.request)).some(
+        ({ requestPut: put }) => put?.ignoreValue && put.lease !== 0n,
+      );
+      return needsBoth ? errorReply("KeyNotFound") : null;
     },
   },
   {
@@ -178,18 +194,11 @@ export function expectedFromKvorum(
   return { reply: expected, applied };
 }
 
-/**
- * Calls `visit` for every range request in both branches of `txn`, including those in nested
- * transactions.
- */
-function visitRangeRequests(
-  txn: etcdserverpb.TxnRequest,
-  visit: (range: etcdserverpb.RangeRequest) => void,
-): void {
-  for (const op of [...txn.success, ...txn.failure]) {
-    if (op.requestRange !== null) visit(op.requestRange);
-    if (op.requestTxn !== null) visitRangeRequests(op.requestTxn, visit);
-  }
+/** Returns the operations in both branches of `txn`, including those in nested transactions. */
+function operationsOf(txn: etcdserverpb.TxnRequest): etcdserverpb.RequestOp[] {
+  return [...txn.success, ...txn.failure].flatMap((op) =>
+    op.requestTxn === null ? op : operationsOf(op.requestTxn),
+  );
 }
 
 function errorReply(code: keyof typeof errorTable): Reply {
