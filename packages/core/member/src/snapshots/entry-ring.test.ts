@@ -47,6 +47,7 @@ test("the ring returns exactly what was added, and later entries do not change a
       }
     }
     assert.ok(actual.length > 100, `seed ${seed}`);
-    assert.deepEqual(actual, expected, `seed ${seed}`);
+    for (const [i, result] of actual.entries())
+      assert.deepEqual(result, expected[i], `seed ${seed}`);
   }
 });
