@@ -29,3 +29,8 @@ test("simulated clusters survive long faults", async () => {
   const options = { seeds: testSeeds(IS_DRILL ? "20" : "2"), durationMs: 15_000 };
   assert.deepEqual((await runSeeds({ ...options, twiceEvery: TWICE_EVERY })).failures, []);
 });
+
+test("an injected crash that propagates through a microtask kills only its member", async () => {
+  const options = { seeds: [806787181], durationMs: 15_000, twiceEvery: 1 };
+  assert.deepEqual((await runSeeds(options)).failures, []);
+});

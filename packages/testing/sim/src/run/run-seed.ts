@@ -69,11 +69,13 @@ export interface RunResult {
 
 export async function runSeed(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   const rejections: string[] = [];
-  const onRejection = (error: unknown): void => {
+  const onUnhandled = (error: unknown): void => {
     if (error instanceof SimulatedCrash) return;
     rejections.push(error instanceof Error ? (error.stack ?? error.message) : String(error));
   };
-  process.on("unhandledRejection", onRejection);
+  process.on("unhandledRejection", onUnhandled);
+  // A member's microtasks run outside its simulated process, which cannot catch their errors.
+  process.on("uncaughtException", onUnhandled);
   const restoreWal = setWalDefaults(plan.segmentBytes);
   try {
     const run = new Run(plan, options);
@@ -84,7 +86,8 @@ export async function runSeed(plan: Plan, options: RunOptions = {}): Promise<Run
     return { ...result, violations: [...result.violations, ...unhandled] };
   } finally {
     restoreWal();
-    process.off("unhandledRejection", onRejection);
+    process.off("unhandledRejection", onUnhandled);
+    process.off("uncaughtException", onUnhandled);
   }
 }
 
