@@ -29,6 +29,8 @@ const RANDOM_SUBSETS = 4;
 const MIN_STATES = 1_700 * SEEDS.length;
 /** The default seeds must keep their coverage. An arbitrary seed may produce a shorter history. */
 const CHECKS_COVERAGE = process.env["KVORUM_SEEDS"] === undefined;
+// This seed interrupts a snapshot that conflicts with the uncommitted tail.
+if (IS_DRILL && CHECKS_COVERAGE) SEEDS.push(1538200817);
 
 const snapDirectory = "/data/snap";
 const directory = "/data/wal";
@@ -310,7 +312,11 @@ test("a member recovers all acknowledged data from every state that a power loss
         }
         check(run, at, found, where);
         // The recovered WAL accepts further appends.
-        const index = found.snapshotIndex + found.entries.length + 1;
+        const nextIndex = found.snapshotIndex + found.entries.length + 1;
+        // An interrupted snapshot is still committed, so a leader replaces the entry that conflicts with it.
+        const replacedTo = run.batches[at.appended - 1]?.replacedTo ?? 0;
+        const index =
+          replacedTo > found.snapshotIndex ? Math.min(replacedTo, nextIndex) : nextIndex;
         const term = (found.hardState?.term ?? 0) + 1;
         // A snapshot record may have survived the crash without its hard state. Append enough
         // entries to get past the index of such a snapshot.
