@@ -82,7 +82,7 @@ export async function runSeed(plan: Plan, options: RunOptions = {}): Promise<Run
     const result = await run.whole();
     // Unhandled rejections are reported after the microtask queue drains.
     await new Promise((resolve) => setImmediate(resolve));
-    const unhandled = rejections.map((text) => `a promise was rejected unheard: ${text}`);
+    const unhandled = rejections.map((text) => `unhandled error: ${text}`);
     return { ...result, violations: [...result.violations, ...unhandled] };
   } finally {
     restoreWal();
