@@ -34,3 +34,8 @@ test("an injected crash that propagates through a microtask kills only its membe
   const options = { seeds: [806787181], durationMs: 15_000, twiceEvery: 1 };
   assert.deepEqual((await runSeeds(options)).failures, []);
 });
+
+test("a member that stops during a defragmentation leaves no timer", async () => {
+  const options = { seeds: [291224195], durationMs: 3000, twiceEvery: 1 };
+  assert.deepEqual((await runSeeds(options)).failures, []);
+});
