@@ -311,6 +311,12 @@ export class DifferenceRun implements StepEnvironment {
     const stream = this.#stream(step.stream);
     const request = etcdserverpb.decodeWatchRequest(step.request);
     const seen = stream.controlsDue;
+    if (request.progressRequest !== null) {
+      // Only etcd 3.4.23 responds while a watcher is catching up or has a future start revision.
+      if ([...stream.watchers.values()].some((one) => one.request.startRevision > this.revision))
+        return;
+      await delay(this.#caughtUpAtMs - performance.now());
+    }
     for (const log of stream.logs) log.send(step.request);
     if (request.createRequest !== null) {
       await this.#controls(step, stream, seen + 1);

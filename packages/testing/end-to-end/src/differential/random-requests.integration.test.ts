@@ -8,8 +8,8 @@ import { compareServers } from "./compare-servers.ts";
 
 /** Seed 700001 creates a watch that is invalid in two ways. */
 const SEEDS = testSeeds(IS_DRILL ? "700001-700003" : "700001-700001");
-// This seed has a transaction whose put lacks both its key and its lease.
-if (IS_DRILL && process.env["KVORUM_SEEDS"] === undefined) SEEDS.push(1415537112);
+// These have a put that lacks both its key and its lease, and a progress request for a future watch.
+if (IS_DRILL && process.env["KVORUM_SEEDS"] === undefined) SEEDS.push(1415537112, 1495805073);
 
 // Run the seeds concurrently, because each run mostly waits for the disk and for watchers to catch
 // up.
