@@ -42,6 +42,7 @@ export class FastFailover {
   /** The last term that is known to have no leader, and when this member cleared its known leader. */
   #lost: { term: number; readonly atMs: number } | null = null;
   #timer: TimerHandle | null = null;
+  #hasStopped = false;
 
   constructor(options: FastFailoverOptions) {
     this.#options = options;
@@ -60,6 +61,8 @@ export class FastFailover {
 
   /** Handles the transport's report that a peer is down. */
   peerDown(peerId: bigint): void {
+    // The transport stays open while a stopping member finishes its writes.
+    if (this.#hasStopped) return;
     const { node, loop, links, clock, settings, logger } = this.#options;
     // Without pre-vote, a single follower's campaign would raise the term and depose the leader.
     if (!settings.fastFailover || !settings.preVote || node.lead !== peerId) return;
@@ -77,6 +80,7 @@ export class FastFailover {
   }
 
   stop(): void {
+    this.#hasStopped = true;
     this.#timer?.cancel();
   }
 

@@ -100,6 +100,8 @@ test("consecutive failures are reported to raft with backoff, and other results 
   outgoing.ended(0xbn, "failure");
   outgoing.stop();
   assert.equal(time.waitingCount, 0);
+  outgoing.ended(0xcn, "failure");
+  assert.equal(time.waitingCount, 0, "a transfer can fail after stop()");
 });
 
 test("a full disk fails the snapshots of waiting followers, and the next request succeeds", async () => {

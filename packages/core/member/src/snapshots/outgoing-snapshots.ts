@@ -95,6 +95,7 @@ export class OutgoingSnapshots {
 
   /** Call when a transfer has finished or failed. */
   ended(id: bigint, outcome: "finish" | "failure"): void {
+    if (this.#hasStopped) return;
     const { timers, reported } = this.#options;
     this.#sending.delete(id);
     const before = this.#failing.get(id);

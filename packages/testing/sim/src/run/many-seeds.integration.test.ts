@@ -39,3 +39,8 @@ test("a member that stops during a defragmentation leaves no timer", async () =>
   const options = { seeds: [291224195], durationMs: 3000, twiceEvery: 1 };
   assert.deepEqual((await runSeeds(options)).failures, []);
 });
+
+test("a stopping member starts no fast failover when its leader exits", async () => {
+  const options = { seeds: [458371605], durationMs: 3000, twiceEvery: 1 };
+  assert.deepEqual((await runSeeds(options)).failures, []);
+});
