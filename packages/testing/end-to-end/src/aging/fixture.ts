@@ -39,7 +39,11 @@ const BOUNDED = [
   "#ring",
   "#cache.list",
   // The response headers of recent revisions.
-  "headers.#cache",
+  "headers.#older",
+  // The positions of recent WAL records.
+  "#seekPoints.#points",
+  // The names of a backup chain's objects, until retention removes them.
+  "audit.#expected",
   // The events of the v2 store.
   "#history.#events",
   // The clients that may query DNS.
@@ -51,8 +55,9 @@ const BOUNDED = [
   "(this|shared|#tokens).#tokens",
   // The spans that wait for the next export.
   "#queue.attributes",
-  // The results of Consul's queries.
+  // The results of Consul's queries, and the indexes of its KV ranges.
   "#cache.#entries",
+  "indexes.#entries",
   // The drill's own results.
   "censusesByProcess",
 ];
