@@ -44,3 +44,8 @@ test("a stopping member starts no fast failover when its leader exits", async ()
   const options = { seeds: [458371605], durationMs: 3000, twiceEvery: 1 };
   assert.deepEqual((await runSeeds(options)).failures, []);
 });
+
+test("without pre-vote, a quorum makes progress once a one-way partition is complete", async () => {
+  const options = { seeds: [1480078901], durationMs: 3000, twiceEvery: 1 };
+  assert.deepEqual((await runSeeds(options)).failures, []);
+});

@@ -326,6 +326,7 @@ class Run {
     for (const member of present) {
       if (!majority.includes(member)) {
         member.isHeldDown = true;
+        if (!settings.preVote) this.#completePartition(member, majority);
         continue;
       }
       this.#heal(member);
@@ -340,6 +341,15 @@ class Run {
     if (!state.isDone && !this.#isFinished) {
       this.#violate(`P12: no write succeeded within ${limitMs} ms of the last fault`);
     }
+  }
+
+  /**
+   * Cuts the links on which `member` can send but not receive. Without pre-vote, each of its campaigns
+   * resets the other members' election timers, so Raft does not guarantee progress.
+   */
+  #completePartition(member: SimulatedMember, majority: readonly SimulatedMember[]): void {
+    for (const { name } of majority)
+      if (this.#network.isCut(name, member.name)) this.#network.cut(member.name, name);
   }
 
   #heal(member: SimulatedMember): void {
