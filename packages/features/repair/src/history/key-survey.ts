@@ -8,7 +8,7 @@ import { mainOf, type RevisionGap, type StoredRecord } from "./revisions.ts";
 export interface KeySurvey {
   readonly loss: BucketLoss;
   readonly gaps: readonly RevisionGap[];
-  /** The highest readable revision. */
+  /** The highest readable revision, or the compacted revision if that is higher. */
   readonly lastRevision: number;
 }
 
@@ -22,6 +22,8 @@ export function* surveyKeys(
   // A stale page can lack records without a trace in the tree, but revisions are consecutive.
   const runs: { first: number; last: number }[] = [];
   let [count, bytes] = [0, 0];
+  /** The highest readable revision at or below `compacted`. */
+  let lastCompacted = 1;
   const reader = records.read("key");
   let step = reader.next();
   for (; step.done !== true; step = reader.next()) {
@@ -30,6 +32,7 @@ export function* surveyKeys(
     if (run !== undefined && main >= run.first && main <= run.last + 1)
       run.last = Math.max(run.last, main);
     else if (main > compacted) runs.push({ first: main, last: main });
+    else lastCompacted = Math.max(lastCompacted, main);
     bytes += step.value.value.length;
     if (++count % YIELD_RECORDS === 0) yield bytes / sizeBytes;
   }
@@ -38,13 +41,19 @@ export function* surveyKeys(
     after: after === null ? 0 : readUint64(after, 0),
     before: before === null ? Infinity : readUint64(before, 0),
   }));
-  let lastRevision = Math.max(1, compacted);
+  const addGap = (after: number, before: number): void => {
+    const isListed = gaps.some((gap) => gap.after <= after && gap.before >= before);
+    if (!isListed) gaps.push({ after, before });
+  };
+  // A gap starts at a readable record, because a compaction keeps the last record of each key.
+  let lastReadable = lastCompacted;
   for (const { first, last } of runs.sort((a, b) => a.first - b.first)) {
-    const gap = { after: lastRevision, before: first };
-    const isListed = gaps.some(({ after, before }) => after <= gap.after && before >= first);
-    if (first > lastRevision + 1 && !isListed) gaps.push(gap);
-    lastRevision = Math.max(lastRevision, last);
+    if (first > Math.max(lastReadable, compacted) + 1) addGap(lastReadable, first);
+    lastReadable = Math.max(lastReadable, last);
   }
+  // A complete store also ends before its compacted revision if a final tombstone was removed.
+  if (lastReadable < compacted && gaps.length > 0) addGap(lastReadable, Infinity);
+  const lastRevision = Math.max(lastReadable, compacted);
   return { loss, gaps: gaps.sort((a, b) => a.after - b.after), lastRevision };
 }
 

@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EMPTY_BYTES } from "@kvorum/base";
+import { runToEnd, type StoreRecords } from "@kvorum/offline";
+import { revisionKey } from "@kvorum/storage";
+import { surveyKeys } from "./key-survey.ts";
+
+const COMPACTED = 10;
+const keyOf = (main: number) => revisionKey({ main, sub: 0, tombstone: false });
+
+/** @param located - the gaps that the store's tree reveals. */
+function survey(revisions: number[], located: [number, number][] = []) {
+  const records: StoreRecords = {
+    *read() {
+      for (const main of revisions) yield { key: keyOf(main), value: EMPTY_BYTES };
+      const gaps = located.map(([from, to]) => ({ after: keyOf(from), before: keyOf(to) }));
+      return { gaps, lostCount: gaps.length, foundCount: 0 };
+    },
+  };
+  const { gaps, lastRevision } = runToEnd(surveyKeys(records, COMPACTED, 1));
+  return [gaps.map(({ after, before }) => `${after}-${before}`).join(), lastRevision];
+}
+
+test("a gap across the compacted revision starts at the last readable record", () => {
+  assert.deepEqual(survey([7, 3, 12, 14]), ["7-12,12-14", 14]);
+  assert.deepEqual(survey([12]), ["1-12", 12]);
+  assert.deepEqual(survey([7, 12], [[7, 12]]), ["7-12", 12]);
+});
+
+test("a corrupt store that ends before its compacted revision may have lost its end", () => {
+  assert.deepEqual(survey([2, 5, 9], [[2, 5]]), ["2-5,9-Infinity", 10]);
+  assert.deepEqual(survey([2, 5, 10], [[2, 5]]), ["2-5", 10]);
+});
+
+test("compacted revisions alone are not a gap", () => {
+  assert.deepEqual(survey([3, 7, 11]), ["", 11]);
+  assert.deepEqual(survey([3, 7]), ["", 10]);
+});
