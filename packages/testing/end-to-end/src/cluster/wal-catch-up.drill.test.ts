@@ -62,10 +62,10 @@ test(
         await put(first, 100, 7000);
         await cluster.agreement();
         await late.kill();
-        // The store has about 1 MiB, so a snapshot would be cheaper.
-        await put(first, 1000, 300);
-        // A follower drops applied entries from memory within six seconds.
-        await pause(7000);
+        // These entries overflow the ring buffer, and the store is small enough for a snapshot.
+        await put(first, 1000, 3000);
+        // A follower drops applied entries from its log after two ticks.
+        await pause(2000);
         await cluster.moveLeader(second);
         late.launch();
         await late.serving();
