@@ -3,13 +3,13 @@ import { test } from "node:test";
 import { EMPTY_BYTES } from "@kvorum/base";
 import { runToEnd, type StoreRecords } from "@kvorum/offline";
 import { revisionKey } from "@kvorum/storage";
-import { surveyKeys } from "./key-survey.ts";
+import { fillableGaps, surveyKeys } from "./key-survey.ts";
 
 const COMPACTED = 10;
 const keyOf = (main: number) => revisionKey({ main, sub: 0, tombstone: false });
 
 /** @param located - the gaps that the store's tree reveals. */
-function survey(revisions: number[], located: [number, number][] = []) {
+function keysOf(revisions: number[], located: [number, number][]) {
   const records: StoreRecords = {
     *read() {
       for (const main of revisions) yield { key: keyOf(main), value: EMPTY_BYTES };
@@ -17,7 +17,11 @@ function survey(revisions: number[], located: [number, number][] = []) {
       return { gaps, lostCount: gaps.length, foundCount: 0 };
     },
   };
-  const { gaps, lastRevision } = runToEnd(surveyKeys(records, COMPACTED, 1));
+  return runToEnd(surveyKeys(records, COMPACTED, 1));
+}
+
+function survey(revisions: number[], located: [number, number][] = []) {
+  const { gaps, lastRevision } = keysOf(revisions, located);
   return [gaps.map(({ after, before }) => `${after}-${before}`).join(), lastRevision];
 }
 
@@ -30,6 +34,13 @@ test("a gap across the compacted revision starts at the last readable record", (
 test("a corrupt store that ends before its compacted revision may have lost its end", () => {
   assert.deepEqual(survey([2, 5, 9], [[2, 5]]), ["2-5,9-Infinity", 10]);
   assert.deepEqual(survey([2, 5, 10], [[2, 5]]), ["2-5", 10]);
+});
+
+test("another source fills compacted revisions only in the gaps of the tree", () => {
+  assert.deepEqual(fillableGaps(keysOf([2, 5, 7], [[2, 5]]), COMPACTED), [
+    { after: 2, before: 5 },
+    { after: 10, before: Infinity },
+  ]);
 });
 
 test("compacted revisions alone are not a gap", () => {

@@ -37,10 +37,7 @@ export function* surveyKeys(
     if (++count % YIELD_RECORDS === 0) yield bytes / sizeBytes;
   }
   const loss = step.value;
-  const gaps = loss.gaps.map(({ after, before }) => ({
-    after: after === null ? 0 : readUint64(after, 0),
-    before: before === null ? Infinity : readUint64(before, 0),
-  }));
+  const gaps = treeGaps(loss);
   const addGap = (after: number, before: number): void => {
     const isListed = gaps.some((gap) => gap.after <= after && gap.before >= before);
     if (!isListed) gaps.push({ after, before });
@@ -55,6 +52,26 @@ export function* surveyKeys(
   if (lastReadable < compacted && gaps.length > 0) addGap(lastReadable, Infinity);
   const lastRevision = Math.max(lastReadable, compacted);
   return { loss, gaps: gaps.sort((a, b) => a.after - b.after), lastRevision };
+}
+
+/** Returns the gaps that corrupt pages have left in the store's tree. */
+function treeGaps(loss: BucketLoss): RevisionGap[] {
+  return loss.gaps.map(({ after, before }) => ({
+    after: after === null ? 0 : readUint64(after, 0),
+    before: before === null ? Infinity : readUint64(before, 0),
+  }));
+}
+
+/**
+ * Returns the gaps that another source may fill. Where the tree is intact, an absent record before
+ * `compacted` may be that of a deleted key, which an older source would restore.
+ */
+export function fillableGaps({ gaps, loss }: KeySurvey, compacted: number): RevisionGap[] {
+  const later = gaps.filter(({ before }) => before > compacted);
+  return [
+    ...treeGaps(loss),
+    ...later.map(({ after, before }) => ({ after: Math.max(after, compacted), before })),
+  ];
 }
 
 /** Identifies a record by its revision, whether or not it is a tombstone. */

@@ -16,6 +16,7 @@ import {
   uint64Bytes,
 } from "@kvorum/storage";
 import {
+  fillableGaps,
   type KeySurvey,
   revisionName,
   surveyKeys,
@@ -159,12 +160,13 @@ async function merge(
   log: LogSurvey,
 ) {
   const { gaps, loss } = keys;
+  const fillable = fillableGaps(keys, compacted);
   const missing = new Map<string, StoredRecord>();
   const source = await preview(session, intact, log, (record) => {
     const main = mainOf(record);
     if (
       main > keys.lastRevision ||
-      gaps.some(({ after, before }) => after <= main && main <= before)
+      fillable.some(({ after, before }) => after <= main && main <= before)
     )
       missing.set(revisionName(record), record);
   });
