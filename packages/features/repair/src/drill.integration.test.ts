@@ -9,8 +9,8 @@ test("a plan names every loss, and discards no intact source", async (t) => {
   const kvorum = await commandUnderTest();
   const peerUrls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
   const seeds = testSeeds(IS_DRILL ? "25" : "6");
-  // In this case, a stale last page ends before the compacted revision.
-  if (process.env["KVORUM_SEEDS"] === undefined) seeds.push(1471258677);
+  // A stale last page ends before the compacted revision, and a store ends within its first page.
+  if (process.env["KVORUM_SEEDS"] === undefined) seeds.push(1471258677, 707863988);
   const failures: string[] = [];
   let losslessCount = 0;
   for (const seed of seeds) {

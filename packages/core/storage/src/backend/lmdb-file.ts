@@ -69,7 +69,7 @@ export function readLmdbFile(file: ReadableFile, commit: LmdbMeta = readMeta(fil
     path: file.path,
     sizeBytes: () => sizeBytes,
     read: (offset, length, buffer) => {
-      const bytes = file.read(offset, Math.min(length, sizeBytes - offset), buffer);
+      const bytes = file.read(offset, Math.max(0, Math.min(length, sizeBytes - offset)), buffer);
       if (offset < metaPages.length) bytes.set(metaPages.subarray(offset, offset + bytes.length));
       return bytes;
     },
