@@ -29,3 +29,7 @@ test("a cluster keeps every invariant through random faults and recovers afterwa
 test("an entry that was applied early enters no snapshot while storage has a conflicting one", () => {
   assert.doesNotThrow(() => randomRun(892203306, STEPS));
 });
+
+test("a leader that was removed and then added again catches up", () => {
+  assert.equal(randomRun(1929286459, STEPS).isStuck, false);
+});

@@ -204,9 +204,10 @@ class RandomRun {
       this.#settle();
       const leader = cluster.leader();
       // A leader that is not in its own configuration cannot propose, and would remain the leader
-      // forever. Stop that member, as etcd does.
+      // forever. Stop that member, as etcd does, and restart it: a later change may add it again.
       if (leader !== null && leader.core.tracker.self === null) {
         cluster.crash(leader);
+        cluster.restart(leader);
         continue;
       }
       if (leader !== null && this.#isInAgreement(leader)) {
