@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { cpSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { SeededRandom } from "@kvorum/base";
 import { dataLayout } from "@kvorum/storage";
 import { runKvorum } from "@kvorum/testkit/features";
@@ -100,7 +101,13 @@ export async function goDrill(
     requireNamed(plan, state, kept.state);
     return "named losses";
   }
-  assert.deepEqual(state, kept.state);
+  // The store of etcd 3.4 can be ahead of its index by writes that changed no key.
+  const isAhead =
+    version === "3.4" &&
+    ledger
+      .slice(ledger.indexOf(kept))
+      .some((later) => later.revision === kept.revision && isDeepStrictEqual(state, later.state));
+  if (!isAhead) assert.deepEqual(state, kept.state);
   assert.equal(plan.proved.revision, kept.revision);
   return kept === last ? "lossless" : "named losses";
 }
