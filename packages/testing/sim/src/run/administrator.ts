@@ -172,14 +172,14 @@ export class Administrator {
       const furthest = this.#furthest();
       if (furthest === null) return;
       const { members } = furthest.member!.store;
-      for (const host of [...this.#prepared]) {
+      for (const host of new Set([...this.#prepared, ...this.#vacatedHosts()])) {
         // Never reuse the ID of an earlier member, even if a lagging member still lists it.
         const own = members.list.find(
           ({ id, peerUrls }) =>
             peerUrls.includes(host.url) && !this.#cluster.members.some((one) => one.id === id),
         );
         if (own === undefined) continue;
-        this.#prepared.splice(this.#prepared.indexOf(host), 1);
+        if (this.#prepared.includes(host)) this.#prepared.splice(this.#prepared.indexOf(host), 1);
         const joined = this.#cluster.join(host, {
           kind: "join",
           memberId: own.id,
@@ -198,6 +198,13 @@ export class Administrator {
         }
       }
     });
+  }
+
+  /** The hosts whose members have all left. A MemberAdd that timed out can still add one again. */
+  #vacatedHosts(): Host[] {
+    const { members } = this.#cluster;
+    const occupied = members.filter((one) => one.isUp || !one.isRemoved).map(({ host }) => host);
+    return members.map(({ host }) => host).filter((host) => !occupied.includes(host));
   }
 
   /**

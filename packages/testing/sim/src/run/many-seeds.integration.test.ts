@@ -49,3 +49,8 @@ test("without pre-vote, a quorum makes progress once a one-way partition is comp
   const options = { seeds: [1480078901], durationMs: 3000, twiceEvery: 1 };
   assert.deepEqual((await runSeeds(options)).failures, []);
 });
+
+test("an upgrade completes after a MemberAdd that timed out takes effect", async () => {
+  const options = { seeds: [13], durationMs: 15_000, twiceEvery: 1 };
+  assert.deepEqual((await runSeeds(options)).failures, []);
+});
