@@ -68,8 +68,12 @@ export class ClusterInvariants {
       if (!everyQuorumHas(core.tracker.configuration, all, holds)) {
         this.#fail("G5", `a quorum without the committed prefix of ${core.id}`);
       }
+      const committedIn = this.#commits.get(core.log.committed)?.committedIn ?? 0;
       for (const other of all) {
         const last = { term: other.core.log.lastTerm(), index: other.core.log.lastIndex() };
+        // A follower can commit an old entry before it receives the new entry that committed it.
+        // A log that ends in a term between the two can conflict, but cannot win an election.
+        if (core.log.lastTerm() < last.term && last.term < committedIn) continue;
         if (core.log.isUpToDate(last) && !holdsCommittedPrefix(other.core, core)) {
           this.#fail("G6", `${other.core.id} is as fresh as ${core.id} and lacks its commits`);
         }

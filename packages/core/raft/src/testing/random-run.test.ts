@@ -30,6 +30,10 @@ test("an entry that was applied early enters no snapshot while storage has a con
   assert.doesNotThrow(() => randomRun(892203306, STEPS));
 });
 
+test("a follower can commit an old entry that a log with a later term lacks", () => {
+  assert.equal(randomRun(1853138779, STEPS).isStuck, false);
+});
+
 test("a leader that was removed and then added again catches up", () => {
   assert.equal(randomRun(1929286459, STEPS).isStuck, false);
 });
