@@ -236,8 +236,10 @@ class World {
       sink.room = ANY;
       sink.onDeliver = null;
     }
+    // At worst, each event takes three steps for each watcher: reading, sizing and encoding.
+    const maxSteps = 3 * (this.history.events.length + 1) * this.watches.length;
     for (let n = 0; this.hub.catchUp() !== "idle"; n++) {
-      assert.ok(n < 10_000, "catchUp() does not terminate");
+      assert.ok(n < maxSteps, "catchUp() does not terminate");
     }
     for (const watch of this.watches) this.check(watch);
     for (const watch of this.watches) this.hub.cancel(watch.watcher);
@@ -273,14 +275,20 @@ function assertEvent(
   }
 }
 
-test(`watchers see the model's events under random operations (seeds ${SEEDS[0]} to ${SEEDS.at(-1)})`, () => {
-  for (const seed of SEEDS) {
-    const environment = new World(seed);
-    try {
-      for (let i = 0; i < STEPS; i++) environment.step();
-      environment.finish();
-    } catch (error) {
-      throw new Error(`seed ${seed}`, { cause: error });
-    }
+function run(seed: number): void {
+  const environment = new World(seed);
+  try {
+    for (let i = 0; i < STEPS; i++) environment.step();
+    environment.finish();
+  } catch (error) {
+    throw new Error(`seed ${seed}`, { cause: error });
   }
+}
+
+test(`watchers see the model's events under random operations (seeds ${SEEDS[0]} to ${SEEDS.at(-1)})`, () => {
+  for (const seed of SEEDS) run(seed);
+});
+
+test("many watchers catch up on a long history, one event at a time", () => {
+  assert.doesNotThrow(() => run(707160192));
 });
