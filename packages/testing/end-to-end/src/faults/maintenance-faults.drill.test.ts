@@ -127,13 +127,14 @@ test("a failed snapshot save stops the member without losing data", { skip }, as
   for (const plan of snapshotFaults) {
     if (member.pid === null) await member.start();
     const ended = endOf(member);
-    await using tracer = await SystemCallFaults.attach(member.pid!, plan);
+    // Connect first. After a restart, the failed snapshot is still due, and needs no further write.
     const load = await RecordedLoad.start({
       port: member.clientPort,
       ledger: book.ledger,
       random: book.random,
       writers: 4,
     });
+    await using tracer = await SystemCallFaults.attach(member.pid!, plan);
     assert.deepEqual((await ended).exit, { code: 1, signal: null });
     await load.stop();
     assert.equal(tracer.faults().length, 1);
