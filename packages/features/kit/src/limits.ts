@@ -9,6 +9,13 @@ export const API_PREFIX = "/api/v1";
 export const MAX_CONCURRENT_PAGES = 16;
 /** The memory that is reserved for a page whose size is not known yet. */
 export const RESERVED_PAGE_BYTES = 4 << 20;
+/** The estimated size of an entry as JSON, without its key and value. */
+export const ENTRY_OVERHEAD_BYTES = 100;
+/**
+ * A transaction counts as large if measuring it takes more steps of the key index. Deleted keys add
+ * no bytes, so the size alone does not bound this work, which precedes the permission check.
+ */
+export const MAX_MEASURING_STEPS = 1024;
 /** The largest response of a transaction or another single call. Larger reads must use pages. */
 export const MAX_CALL_RESPONSE_BYTES = 16 << 20;
 /** A response may also hold this many of the largest values: a new and a previous one, plus metadata. */

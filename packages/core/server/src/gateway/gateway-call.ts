@@ -278,17 +278,21 @@ export class GatewayCall implements UnaryCall, StreamCall {
   }
 
   hasCapacity(messageBytes: number): boolean {
-    return this.#options.buffers.responses.hasCapacity(this.#unsent, messageBytes);
+    return this.#options.buffers.responses.admits(this.#unsent, {
+      kind: "event",
+      bytes: messageBytes,
+    });
   }
 
   defersResponse(messageBytes: number, retry: () => void): boolean {
     const budget = this.#options.buffers.responses;
-    if (this.#wasDeferred || budget.admits(this.#unsent, messageBytes)) {
+    const message = { kind: "sized", bytes: messageBytes } as const;
+    if (this.#wasDeferred || budget.admits(this.#unsent, message)) {
       this.#unsent.reserve(messageBytes);
       return false;
     }
     this.#wasDeferred = true;
-    budget.wait(this.#unsent, () => {
+    budget.wait(this.#unsent, message, () => {
       if (this.isOpen) this.#callHandler(retry);
     });
     return true;

@@ -20,6 +20,9 @@ async function startWithFullBudget(t: TestContext) {
   const { requests, waitingUploads } = harness.buffers;
   const holder = { remoteAddress: "", budgetedBytes: LIMIT_BYTES, progress: null, evict() {} };
   requests.update(holder);
+  const inReserve = { ...holder, budgetedBytes: LIMIT_BYTES / 32 };
+  assert.ok(requests.admits(inReserve, { kind: "sized", bytes: BODY.length }));
+  requests.update(inReserve);
   const puts: number[] = [];
   harness.routes.unary("/etcdserverpb.KV/Put", (request, call) => {
     puts.push(request.length);

@@ -53,3 +53,25 @@ test("a rejected request's data is freed while its client is still connected", a
   assert.equal(chunk.deref(), undefined);
   rejected.reader.onEnd();
 });
+
+test("a body is rejected as soon as it exceeds its limit, and the connection then closes", () => {
+  const timers = new FakeTime();
+  const bodies = new BodyReading(timers, new HttpBuffers({ timers }));
+  const read = (...chunkSizes: number[]) => {
+    const events: unknown[] = [];
+    const exchange: Partial<HttpExchange> = {
+      remoteAddress: "here",
+      setHeader: (name, value) => void events.push(`${name}: ${value}`),
+      onGone: () => {},
+      readBody: (reader) => {
+        for (const size of chunkSizes) reader.onChunk(new Uint8Array(size));
+        events.push("end");
+        reader.onEnd();
+      },
+    };
+    bodies.read(exchange as HttpExchange, (body) => events.push(body?.length ?? null), 10);
+    return events;
+  };
+  assert.deepEqual(read(6, 4), ["end", 10]);
+  assert.deepEqual(read(6, 5, 1), ["Connection: close", null, "end"]);
+});

@@ -1,18 +1,13 @@
 /**
- * Memory for messages that clients are still sending or reading. While the budget is full, new
- * messages wait, and clients that make no progress are evicted. A message is admitted if any memory
- * is free, so one of any size fits.
+ * Accounts for the memory of messages that clients are still sending or reading, and queues the
+ * messages that `decideAdmission` makes wait. While the budget is full, clients that make no progress
+ * are evicted.
  */
 
 import type { Timers } from "@kvorum/base";
+import { type Admission, decideAdmission, type HttpMessage } from "./admission.ts";
 import type { IncompleteRequest } from "./incomplete-requests.ts";
-import {
-  BUDGET_CHECK_MS,
-  BUDGET_STALL_MS,
-  EVENT_FACTOR,
-  NEW_CLIENT_FACTOR,
-  SMALL_MESSAGE_BYTES,
-} from "./limits.ts";
+import { BUDGET_CHECK_MS, BUDGET_STALL_MS, SMALL_MESSAGE_BYTES } from "./limits.ts";
 
 export interface BufferHolder extends IncompleteRequest {
   /** The memory that is in use or reserved. */
@@ -26,6 +21,11 @@ interface Share {
   progress: number | null;
   /** Counted in checks, which excludes the time during which the process was blocked or suspended. */
   stalledMs: number;
+}
+
+interface Waiter {
+  readonly message: HttpMessage;
+  readonly start: () => void;
 }
 
 export type EvictionReason = "stalled" | "ceiling";
@@ -46,8 +46,12 @@ export class BufferBudget {
   readonly #onEvicted: BufferBudgetOptions["onEvicted"];
   readonly #shares = new Map<BufferHolder, Share>();
   readonly #bytesByAddress = new Map<string, number>();
-  readonly #waiting = new Map<BufferHolder, () => void>();
+  readonly #waiting = new Map<BufferHolder, Waiter>();
+  /** The holders whose latest message started in the reserve. All their memory counts toward it. */
+  readonly #inReserve = new WeakSet<BufferHolder>();
   #heldBytes = 0;
+  /** The part of `#heldBytes` that is in the reserve. */
+  #reserveBytes = 0;
   #takesNewest = false;
   #isCheckArmed = false;
   #isAdmissionArmed = false;
@@ -63,21 +67,24 @@ export class BufferBudget {
     return this.#maxBytes !== Infinity;
   }
 
-  /** Whether a message of about `bytes` may start without `wait`. */
-  admits(holder: BufferHolder, bytes: number): boolean {
-    if (bytes < SMALL_MESSAGE_BYTES) return true;
-    return (this.#waiting.size === 0 && !this.#isFull) || this.#admitsAsNew(holder);
+  /**
+   * Whether `message` may start now. If it may, the holder's memory counts toward the part of the
+   * budget that admitted it. Otherwise, call `wait`, or try again later as the watch hub does.
+   */
+  admits(holder: BufferHolder, message: HttpMessage): boolean {
+    return !this.isLimited || this.#admit(holder, message, this.#waiting.size > 0);
   }
 
-  /** Like `admits`, for watch events. The watch hub offers them repeatedly, so they do not queue. */
-  hasCapacity(holder: BufferHolder, bytes: number): boolean {
-    return this.#heldBytes < EVENT_FACTOR * this.#maxBytes || this.admits(holder, bytes);
-  }
-
-  /** Calls `start` later, once memory is free. It must add the message to `budgetedBytes`. */
-  wait(holder: BufferHolder, start: () => void): void {
-    this.#waiting.set(holder, start);
+  /** Calls `start` later, once `message` is admitted. It must add the message to `budgetedBytes`. */
+  wait(holder: BufferHolder, message: HttpMessage, start: () => void): void {
+    this.#waiting.set(holder, { message, start });
     this.#armAdmission();
+  }
+
+  /** Like `update`, for a holder that continues the message of `previous`, in or outside the reserve. */
+  takeOver(holder: BufferHolder, previous: BufferHolder): void {
+    if (this.#inReserve.has(previous)) this.#move(holder, "reserve");
+    this.update(holder);
   }
 
   /** Call when `budgetedBytes` has grown. A decrease is also noticed without this call, but later. */
@@ -116,9 +123,26 @@ export class BufferBudget {
     return this.#heldBytes >= this.#maxBytes;
   }
 
-  #admitsAsNew(holder: BufferHolder): boolean {
-    const hasSpace = this.#heldBytes < NEW_CLIENT_FACTOR * this.#maxBytes;
-    return hasSpace && !this.#bytesByAddress.has(holder.remoteAddress);
+  #admit(holder: BufferHolder, message: HttpMessage, isBehindOthers: boolean): boolean {
+    const admission = decideAdmission(message, {
+      maxBytes: this.#maxBytes,
+      heldBytes: this.#heldBytes,
+      reserveBytes: this.#reserveBytes,
+      isBehindOthers,
+      isNewAddress: !this.#bytesByAddress.has(holder.remoteAddress),
+    });
+    if (admission === "budget" || admission === "reserve") this.#move(holder, admission);
+    return admission !== "wait";
+  }
+
+  /** Moves a holder, with the memory of its earlier messages, into or out of the reserve. */
+  #move(holder: BufferHolder, to: Extract<Admission, "budget" | "reserve">): void {
+    if (this.#inReserve.has(holder) === (to === "reserve")) return;
+    const bytes = this.#shares.get(holder)?.bytes ?? 0;
+    if (to === "reserve") this.#inReserve.add(holder);
+    else this.#inReserve.delete(holder);
+    this.#reserveBytes += to === "reserve" ? bytes : -bytes;
+    if (bytes > 0) this.#armAdmission();
   }
 
   #set(holder: BufferHolder, bytes: number): void {
@@ -128,6 +152,7 @@ export class BufferBudget {
     const share = known ?? { bytes, progress: null, stalledMs: 0 };
     share.bytes = bytes;
     this.#heldBytes += added;
+    if (this.#inReserve.has(holder)) this.#reserveBytes += added;
     if (bytes > 0) this.#shares.set(holder, share);
     else this.#shares.delete(holder);
     const addressBytes = (this.#bytesByAddress.get(holder.remoteAddress) ?? 0) + added;
@@ -150,16 +175,18 @@ export class BufferBudget {
     // Alternate between the ends of the queue. A new request then need not wait until a backlog of
     // stalled clients has been evicted, and an old one cannot starve.
     while (holders.length > 0 && !this.#isFull) {
-      this.#start(this.#takesNewest ? holders.pop()! : holders.shift()!);
+      this.#startIfAdmitted(this.#takesNewest ? holders.pop()! : holders.shift()!, false);
       this.#takesNewest = !this.#takesNewest;
     }
-    for (const holder of holders) if (this.#admitsAsNew(holder)) this.#start(holder);
+    for (const holder of holders) this.#startIfAdmitted(holder, true);
   }
 
-  #start(holder: BufferHolder): void {
-    const start = this.#waiting.get(holder);
+  #startIfAdmitted(holder: BufferHolder, isBehindOthers: boolean): void {
+    // Starting an earlier message may have evicted this one.
+    const waiter = this.#waiting.get(holder);
+    if (waiter === undefined || !this.#admit(holder, waiter.message, isBehindOthers)) return;
     this.#waiting.delete(holder);
-    start?.();
+    waiter.start();
     this.update(holder);
   }
 

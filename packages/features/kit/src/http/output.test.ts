@@ -66,7 +66,7 @@ test("a page waits for memory before it is built, and holds no slot while it wai
   const slow = open(1);
   slow.output.respond(200, new Uint8Array(4 << 20));
   const built: string[] = [];
-  const large = open().output.budget.withPageSlot(async () => built.push("large"));
+  const large = open().output.budget.withPageSlot(async () => built.push("large"), 4 << 20);
   await open().output.budget.withPageSlot(async () => built.push("small"), 100);
   timers.advance(1000);
   await settled();
@@ -74,5 +74,5 @@ test("a page waits for memory before it is built, and holds no slot while it wai
   slow.exchange.bufferedBytes = 0;
   timers.advance(1000);
   await large;
-  assert.ok(open().output.admits(1 << 20));
+  assert.ok(open().output.budget.admits(1 << 20));
 });

@@ -15,6 +15,7 @@ import {
   ofPrefix,
   type ResponseOutput,
 } from "@kvorum/feature-kit";
+import { MEDIUM_MESSAGE_BYTES } from "@kvorum/server-core/extension";
 import { MAX_PAGE_BYTES, SMALL_PAGE_BYTES } from "../limits.ts";
 
 export interface PageRequest extends EntryOptions {
@@ -44,20 +45,22 @@ export interface Page {
 /** @throws Problem */
 export async function readPage(
   calls: Calls,
-  output: ResponseOutput,
+  { budget }: ResponseOutput,
   request: PageRequest,
 ): Promise<Page> {
   const { maxBytes = MAX_PAGE_BYTES } = request;
   const build = (page: PageRequest) => calls.host.runSliced(buildPage(calls, page));
-  const buildIfSmall = async (): Promise<Page | null> => {
-    const page = await build({ ...request, maxBytes: SMALL_PAGE_BYTES });
-    return page.bytes < SMALL_PAGE_BYTES ? page : null;
+  /** Returns the page, or else the size to wait for. */
+  const buildIfAdmitted = async (): Promise<Page | number> => {
+    if (budget.admits(maxBytes)) return await build(request);
+    // Find the size by stopping early. Below that limit, the page is complete.
+    const page = await build({ ...request, maxBytes: Math.min(maxBytes, MEDIUM_MESSAGE_BYTES) });
+    if (page.bytes >= MEDIUM_MESSAGE_BYTES) return maxBytes;
+    return page.bytes < SMALL_PAGE_BYTES || budget.admits(page.bytes) ? page : page.bytes;
   };
-  const buildNow = () => (output.admits(maxBytes) ? build(request) : buildIfSmall());
-  return (
-    (await output.budget.withPageSlot(buildNow, 0)) ??
-    (await output.budget.withPageSlot(() => build(request), maxBytes))
-  );
+  const outcome = await budget.withPageSlot(buildIfAdmitted, 0);
+  if (typeof outcome !== "number") return outcome;
+  return await budget.withPageSlot(() => build(request), outcome);
 }
 
 function* buildPage(calls: Calls, request: PageRequest): Generator<void, Page> {

@@ -3,12 +3,15 @@
 import { kv } from "@kvorum/client";
 import {
   entryJson,
+  type Interval,
   JsonFields,
   type JsonObject,
   jsonReply,
   jsonResponse,
   type KeyAndRangeEnd,
   linearize,
+  ofKey,
+  ofRequest,
   Problem,
   parseJsonBody,
   route,
@@ -116,13 +119,17 @@ export const transaction = route({
       if (succeeded || parsed.hasElse) return jsonReply(200, { succeeded, revision, results });
       throw new Problem("TransactionFailed", undefined, { members: { succeeded, revision } });
     };
-    return await (parsed.maxEntries > 1 ? output.budget.withPageSlot(run) : run());
+    if (parsed.maxEntries <= 1) return await run();
+    const shape = { reads: parsed.reads, writes: parsed.writes, bodyBytes: body.length };
+    return await output.budget.withTransactionSlot(calls.host, shape, run);
   },
 });
 
 interface Parsed<Request, Response> {
   readonly request: Request;
   readonly writes: boolean;
+  /** The keys that the response can hold. */
+  readonly reads: readonly Interval[];
   /** The most entries that the response can hold. */
   readonly maxEntries: number;
   resultOf(response: Response): unknown;
@@ -146,6 +153,7 @@ function parseTransaction(fields: JsonFields, depth: number) {
       failure: failure.map(({ request }) => request),
     },
     writes: all.some(({ writes }) => writes),
+    reads: all.flatMap(({ reads }) => reads),
     maxEntries: all.reduce((sum, { maxEntries }) => sum + maxEntries, 0),
     hasElse: fields.has("else"),
     resultOf: ({ succeeded, responses }: pb.TxnResponse) => ({
@@ -193,12 +201,13 @@ function parseCondition(fields: JsonFields): Init<pb.Compare>[] {
 }
 
 function parseOperation(fields: JsonFields, depth: number): Operation {
-  const read = { writes: false, maxEntries: 1 };
-  const write = { writes: true, maxEntries: 0 };
+  const write = { writes: true, reads: [], maxEntries: 0 };
   if (fields.has("get")) {
     const requestRange = { key: requiredKey(fields.allow([], ["get"]), "get") };
     return {
-      ...read,
+      writes: false,
+      reads: [ofKey(requestRange.key)],
+      maxEntries: 1,
       request: { requestRange },
       resultOf: (response) => entriesOf(response)[0] ?? null,
     };
@@ -207,7 +216,13 @@ function parseOperation(fields: JsonFields, depth: number): Operation {
     const requestRange = parseRange(fields.allow(["getAll"]).object("getAll"), {
       mayBeEmpty: true,
     });
-    return { writes: false, maxEntries: Infinity, request: { requestRange }, resultOf: entriesOf };
+    return {
+      writes: false,
+      reads: [ofRequest(requestRange)],
+      maxEntries: Infinity,
+      request: { requestRange },
+      resultOf: entriesOf,
+    };
   }
   if (fields.has("put")) {
     const key = requiredKey(fields.allow(["lease"], ["put", "value"]), "put");

@@ -8,5 +8,6 @@ export {
   type StreamEvent,
   startWithApi,
 } from "./plain-client.ts";
+export { ResponseBudget } from "./response-budget.ts";
 export { printedCommand, runKvorum } from "./run-kvorum.ts";
 export { clusterFlags, decide, enableAuth, startTestMember } from "./test-member.ts";

@@ -14,7 +14,7 @@ export interface KvOutcome {
   readonly failures: readonly KvFailure[];
 }
 
-const isWrite = ({ verb }: KvOperation): boolean => WRITE_VERBS.some((one) => one === verb);
+export const isWrite = ({ verb }: KvOperation): boolean => WRITE_VERBS.some((one) => one === verb);
 
 /**
  * Runs the operations atomically. A plan from an outdated snapshot is harmless if it writes,

@@ -1,12 +1,13 @@
 /** `/v1/txn`, for KV operations. */
 
+import { ofKey, ofPrefix } from "@kvorum/feature-kit";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { parse } from "lossless-json";
 import { httpError } from "../errors.ts";
 import type { ConsulRequest, Reply, Route } from "../http/route.ts";
 import { entryJson, type KvEntry, storedKey } from "../kv/entry.ts";
 import { type KvOperation, READ_VERBS, WRITE_VERBS } from "../kv/plan.ts";
-import { transact } from "../kv/transact.ts";
+import { isWrite, transact } from "../kv/transact.ts";
 import { MAX_TXN_OPERATIONS } from "../limits.ts";
 import { BodyFields } from "../model/body-fields.ts";
 
@@ -29,13 +30,19 @@ async function handle(request: ConsulRequest): Promise<Reply> {
     }));
     return { status: 409, body: JSON.stringify({ Results: null, Errors }) };
   };
-  for (const { key } of operations.filter(({ verb }) => verb.startsWith("get"))) {
+  const gets = operations.filter(({ verb }) => verb.startsWith("get"));
+  for (const { key } of gets) {
     const inner = run;
     // Each level starts on a new stack, because a transaction may have thousands of reads.
     run = () => request.audited("read", key, () => Promise.resolve().then(inner));
   }
-  const mayBeLarge = operations.some(({ verb }) => verb === "get-tree");
-  return await (mayBeLarge ? request.budget.withPageSlot(run) : run());
+  if (!gets.some(({ verb }) => verb === "get-tree")) return await run();
+  const shape = {
+    reads: gets.map(({ verb, key }) => (verb === "get-tree" ? ofPrefix(key) : ofKey(key))),
+    writes: operations.some(isWrite),
+    bodyBytes: request.body.length,
+  };
+  return await request.budget.withTransactionSlot(request.calls.host, shape, run);
 }
 
 function* resultsJson(results: readonly KvEntry[]): Generator<void, string> {

@@ -5,6 +5,7 @@ import { createServer, request as httpRequest, type IncomingHttpHeaders } from "
 import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import { until } from "@kvorum/base/testing";
+import type { Extension } from "@kvorum/server-core/extension";
 import { startTestMember } from "@kvorum/testkit/features";
 
 export interface Sent {
@@ -59,8 +60,13 @@ export function sendTo(
   });
 }
 
-export async function startWithConsul(t: TestContext, flags: readonly string[] = []) {
+export async function startWithConsul(
+  t: TestContext,
+  flags: readonly string[] = [],
+  extensions?: readonly Extension[],
+) {
   const member = await startTestMember(t, {
+    ...(extensions && { extensions }),
     flags: ["--listen-consul-urls=http://127.0.0.1:0", ...flags],
   });
   const listening = () =>
