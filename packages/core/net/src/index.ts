@@ -33,10 +33,10 @@ export {
 export { servingLimitation } from "./tls/limitations.ts";
 export { isIssuer } from "./tls/local-chain.ts";
 export { normalizeTlsCredentials, type TlsCredentials } from "./tls/normalize.ts";
-export { verifyPeer, withTlsPrefix } from "./tls/peer-chain.ts";
+export { onChainBudgetExhausted, verifyPeer, withTlsPrefix } from "./tls/peer-chain.ts";
 export { encodeCertificates, pemCertificates } from "./tls/pem.ts";
 export { defaultCas, systemCas } from "./tls/system-cas.ts";
-export { type Certificate, parseCertificate } from "./x509/certificate.ts";
+export { type Certificate, parseCertificate, parseName } from "./x509/certificate.ts";
 export { CertificateError } from "./x509/certificate-error.ts";
 export { DerError, DerValue, encodeDer, Tag } from "./x509/der.ts";
 export { canonicalIp, formatIp } from "./x509/general-names.ts";

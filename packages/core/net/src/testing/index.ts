@@ -2,6 +2,7 @@
 export {
   alternativeNames,
   buildCertificate,
+  buildCrl,
   extendedKeyUsage,
   keyUsage,
   type TestCertificate,

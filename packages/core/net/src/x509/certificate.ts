@@ -19,6 +19,8 @@ export interface Certificate {
   /** The encoded name in hexadecimal. Go compares names byte for byte. */
   readonly subject: string;
   readonly issuer: string;
+  /** The issuer's last common name; empty if it has none. */
+  readonly issuerCommonName: string;
   /** The subject's last common name; empty if it has none. */
   readonly commonName: string;
   readonly notBeforeMs: number;
@@ -88,6 +90,7 @@ function parse(der: Buffer): Certificate {
     serialNumber,
     subject: subject.hex,
     issuer: issuer.hex,
+    issuerCommonName: issuer.commonName,
     commonName: subject.commonName,
     notBeforeMs: parseTime(validity.next()),
     notAfterMs: parseTime(validity.next()),
@@ -97,7 +100,8 @@ function parse(der: Buffer): Certificate {
   };
 }
 
-function parseName(name: DerValue): { readonly hex: string; readonly commonName: string } {
+/** Parses a distinguished name. @throws CertificateError, DerError */
+export function parseName(name: DerValue): { readonly hex: string; readonly commonName: string } {
   let commonName = "";
   for (const attribute of name.rest(Tag.Set).flatMap((set) => set.rest(Tag.Sequence))) {
     const type = attribute.read(Tag.Oid).hex;

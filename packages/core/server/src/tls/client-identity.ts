@@ -14,7 +14,7 @@
 import { messageOf, quoteText } from "@kvorum/base";
 import { type Certificate, canonicalIp, formatIp, matchesHost } from "@kvorum/net";
 import type { RevocationList } from "./revocation-list.ts";
-import type { SerialNumbers } from "./revoked-serials.ts";
+import type { RevokedSerials } from "./revoked-serials.ts";
 
 /** The client's identity was rejected. The error message is intended for the log. */
 export class IdentityRejected extends Error {
@@ -118,11 +118,16 @@ function canonicalName(name: string): string {
 
 /** @throws IdentityRejected if one of the presented certificates is revoked */
 export function checkRevocation(
-  presented: readonly Pick<Certificate, "serialNumber">[],
-  revoked: SerialNumbers,
+  presented: readonly Pick<Certificate, "serialNumber" | "issuerCommonName">[],
+  revoked: RevokedSerials,
 ): void {
-  for (const { serialNumber } of presented) {
-    if (!revoked.some((part) => part.has(serialNumber))) continue;
+  for (const { serialNumber, issuerCommonName } of presented) {
+    const isRevoked = revoked.lists.some(
+      (list) =>
+        (list.issuerCommonName === null || list.issuerCommonName === issuerCommonName) &&
+        list.serials.some((part) => part.has(serialNumber)),
+    );
+    if (!isRevoked) continue;
     const hex = serialNumber.toString(16);
     throw new IdentityRejected(
       `transport: certificate serial ${hex.length % 2 === 0 ? "" : "0"}${hex} revoked`,

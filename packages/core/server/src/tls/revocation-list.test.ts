@@ -10,9 +10,9 @@ import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { realTimers } from "@kvorum/base/testing";
 import { DerError, encodeDer, leafCertificate } from "@kvorum/net";
-import { checkRevocation } from "./client-identity.ts";
+import { checkRevocation, IdentityRejected } from "./client-identity.ts";
 import { RevocationList } from "./revocation-list.ts";
-import { revokedSerials } from "./revoked-serials.ts";
+import { type RevokedSerials, revokedSerials } from "./revoked-serials.ts";
 import { Authority } from "./testing/authority.ts";
 import { temporaryDirectory } from "./testing/tls-fixture.ts";
 
@@ -23,16 +23,19 @@ test("RevocationList reads DER and PEM, and reloads when the file changes", asyn
     await authority.issue({ commonName: "good" }),
     await authority.issue({ commonName: "bad" }),
   ];
-  const list = new RevocationList(path, realTimers);
+  const list = new RevocationList(path, realTimers, assert.fail);
   assert.throws(() => list.serials(), { message: `open ${path}: no such file or directory` });
   const certificate = leafCertificate(bad.cert);
   for (const format of ["der", "pem"] as const) {
     writeFileSync(path, await authority.revoke([bad], format));
     const revoked = await list.serials();
     assert.equal(list.serials(), revoked);
-    assert.throws(() => checkRevocation([{ serialNumber: 10n }, certificate], revoked), {
-      message: `transport: certificate serial ${bad.serialNumber} revoked`,
-    });
+    assert.throws(
+      () => checkRevocation([{ ...certificate, serialNumber: 10n }, certificate], revoked),
+      {
+        message: `transport: certificate serial ${bad.serialNumber} revoked`,
+      },
+    );
     checkRevocation([leafCertificate(good.cert)], revoked);
   }
   writeFileSync(path, await authority.revoke([], "der"));
@@ -85,6 +88,80 @@ test("revokedSerials() returns the absolute value of a negative number", () => {
   assert.deepEqual(run(listOf([entry("fb", false)])).result, [5n]);
 });
 
+test("every list of a file applies, and later lists only to their issuer", async (t) => {
+  const path = join(temporaryDirectory(t), "crl");
+  const list = new RevocationList(path, realTimers, assert.fail);
+  const ders = [listBy("root", "01"), listBy("team", "02"), listBy("other", "03")] as const;
+  const [first, second, third] = ders;
+  const newline = Buffer.from("\n");
+  for (const parts of [
+    ders,
+    ders.flatMap((der) => [der, newline]),
+    ders.map((der) => pem(der)),
+    [
+      Buffer.from("0 is no tag"),
+      pem(first),
+      pem(second),
+      Buffer.from(String(pem(third)).replaceAll("X509 ", "")),
+    ],
+    [second, pem(first), third],
+  ]) {
+    writeFileSync(path, Buffer.concat(parts));
+    const revoked = await list.serials();
+    assert.deepEqual(rejectedBy(revoked), ["root 1", "team 1", "team 2", "other 1", "other 3"]);
+  }
+});
+
+test("a malformed later list is skipped and reported once", async (t) => {
+  const path = join(temporaryDirectory(t), "crl");
+  const [first, second, third] = [
+    listBy("root", "01"),
+    listBy("team", "02"),
+    listBy("other", "03"),
+  ];
+  const badName = listBy("team", "02");
+  badName[badName.indexOf("team")] = 0xff;
+  for (const [parts, reason, later] of [
+    [[first, second.subarray(0, 50)], /truncated/, []],
+    [[first, badName, third], /invalid attribute value/, ["other 3"]],
+    [[pem(first), pem(second).subarray(0, 90)], /missing END marker/, []],
+    [[pem(first), pem(second).subarray(0, 90), pem(third)], /missing END marker/, ["other 3"]],
+  ] as const) {
+    const skipped: string[] = [];
+    const list = new RevocationList(path, realTimers, (one) => skipped.push(one));
+    writeFileSync(path, Buffer.concat(parts));
+    await list.serials();
+    assert.deepEqual(rejectedBy(await list.serials()), ["root 1", "team 1", "other 1", ...later]);
+    assert.equal(skipped.length, 1);
+    assert.match(skipped[0]!, /^the list at byte \d+: /);
+    assert.match(skipped[0]!, reason);
+  }
+  const unterminated = Buffer.from(String(pem(first)).replace(/-----END.*/, ""));
+  assert.deepEqual(run(Buffer.concat([unterminated, pem(second)])).result, [1n, 2n]);
+  assert.throws(() => run(Buffer.concat([pem(badName.subarray(0, 50)), pem(first)])), DerError);
+});
+
+/** Returns the issuers and serial numbers that are rejected, out of nine certificates. */
+function rejectedBy(revoked: RevokedSerials): string[] {
+  return ["root", "team", "other"].flatMap((issuerCommonName) =>
+    [1n, 2n, 3n].flatMap((serialNumber) => {
+      try {
+        checkRevocation([{ serialNumber, issuerCommonName }], revoked);
+        return [];
+      } catch (error) {
+        assert.ok(error instanceof IdentityRejected);
+        return [`${issuerCommonName} ${serialNumber}`];
+      }
+    }),
+  );
+}
+
+function listBy(commonName: string, serial: string): Buffer {
+  const type = encodeDer(0x06, Buffer.from("550403", "hex"));
+  const attribute = encodeDer(0x30, type, encodeDer(0x0c, Buffer.from(commonName)));
+  return listOf([entry(serial, true)], undefined, encodeDer(0x30, encodeDer(0x31, attribute)));
+}
+
 function toBigInt(hex: string): bigint {
   return BigInt(`0x${hex}`);
 }
@@ -93,7 +170,9 @@ function run(file: Buffer): { result: readonly bigint[]; slices: number } {
   const job = revokedSerials(file);
   for (let slices = 0; ; slices++) {
     const step = job.next();
-    if (step.done === true) return { result: step.value.flatMap((part) => [...part]), slices };
+    if (step.done !== true) continue;
+    const parts = step.value.lists.flatMap(({ serials }) => serials);
+    return { result: parts.flatMap((part) => [...part]), slices };
   }
 }
 
@@ -114,12 +193,13 @@ function entry(serial: string, hasReason: boolean): Buffer {
 function listOf(
   entries: readonly Buffer[],
   has = { hasVersion: true, hasNextUpdate: true, hasExtensions: true },
+  issuer = encodeDer(0x30),
 ): Buffer {
   const content = encodeDer(
     0x30,
     ...(has.hasVersion ? [encodeDer(0x02, Buffer.from([1]))] : []),
     algorithm,
-    encodeDer(0x30),
+    issuer,
     time,
     ...(has.hasNextUpdate ? [time] : []),
     ...(entries.length === 0 ? [] : [encodeDer(0x30, ...entries)]),

@@ -1,9 +1,9 @@
 /**
- * Reads the serial numbers from a certificate revocation list (RFC 5280, 5.1). A list can have
+ * Reads the serial numbers from certificate revocation lists (RFC 5280, 5.1). A list can have
  * hundreds of thousands of entries, so the generators yield often and build no object tree.
  */
 
-import { DerError, DerValue, Tag } from "@kvorum/net";
+import { CertificateError, DerError, DerValue, parseName, Tag } from "@kvorum/net";
 
 /** The number of entries to parse between yield points, which takes about a millisecond. */
 const ENTRIES_PER_STEP = 500;
@@ -16,23 +16,117 @@ const SERIALS_PER_SET = 8192;
 
 /** The accepted PEM labels. OpenSSL writes the first, and some other tools write the second. */
 const PEM_LABELS = ["X509 CRL", "CRL"];
+const WHITE_SPACE = Buffer.from(" \t\r\n");
+
+/** One list of a CRL file. */
+export interface RevokedList {
+  /**
+   * The list applies to certificates whose issuer has this common name. Whole names are not
+   * compared, because some tools encode a CA's name differently in its lists. Null for a file's
+   * first list, which applies to every issuer, as in etcd.
+   */
+  readonly issuerCommonName: string | null;
+  /** Stored as absolute values, because etcd ignores the sign when it compares them. */
+  readonly serials: readonly ReadonlySet<bigint>[];
+}
+
+export interface RevokedSerials {
+  readonly lists: readonly RevokedList[];
+  /** The position and the fault of each malformed list that was skipped. */
+  readonly skipped: readonly string[];
+}
+
+/** The position of a list in its file. `end` is -1 if a PEM block has no END marker. */
+interface Block {
+  readonly start: number;
+  readonly end: number;
+  /** The PEM label, or null for DER. */
+  readonly label: string | null;
+}
 
 /**
- * Serial numbers, stored as absolute values because etcd ignores the sign when it compares them.
+ * Parses all DER and PEM lists of a file.
+ * @throws DerError if the first list is malformed
  */
-export type SerialNumbers = readonly ReadonlySet<bigint>[];
-
-/** Parses a DER or PEM list. @throws DerError */
-export function* revokedSerials(file: Buffer): Generator<void, SerialNumbers> {
-  for (const label of PEM_LABELS) {
-    const begin = `-----BEGIN ${label}-----`;
-    const at = file.indexOf(begin, 0, "latin1");
-    if (at < 0) continue;
-    const end = file.indexOf(`-----END ${label}-----`, at, "latin1");
-    if (end < 0) throw new DerError(`missing END marker for ${label}`);
-    return yield* serialsOf(yield* fromBase64(file.subarray(at + begin.length, end)));
+export function* revokedSerials(file: Buffer): Generator<void, RevokedSerials> {
+  const lists: RevokedList[] = [];
+  const skipped: string[] = [];
+  const skip = ({ start }: Block, error: Error) =>
+    skipped.push(`the list at byte ${start}: ${error.message}`);
+  for (const block of blocksOf(file)) {
+    const isFirst = lists.length === 0;
+    try {
+      if (runsIntoNext(file, block)) {
+        const error = new DerError(`missing END marker for ${block.label}`);
+        // Failing for the first list would reject every client, although it may be readable.
+        if (isFirst) skip(block, error);
+        else throw error;
+      }
+      lists.push(yield* parseList(yield* decode(file, block), isFirst));
+    } catch (error) {
+      if (isFirst || !(error instanceof DerError || error instanceof CertificateError)) throw error;
+      skip(block, error);
+    }
+    yield;
   }
-  return yield* serialsOf(file);
+  return { lists, skipped };
+}
+
+/** Finds the PEM lists, and then any DER lists before, between and after them. */
+function* blocksOf(file: Buffer): Generator<Block> {
+  const starts = new Set([0]);
+  let hasPem = false;
+  for (const label of PEM_LABELS) {
+    const [begin, end] = [beginMarker(label), `-----END ${label}-----`];
+    for (let start = file.indexOf(begin); start >= 0; start = file.indexOf(begin, start + 1)) {
+      const block = { start, end: file.indexOf(end, start), label };
+      hasPem = true;
+      yield block;
+      if (block.end >= 0) starts.add(block.end + end.length);
+    }
+  }
+  if (!hasPem && !startsWithDer(file, 0)) yield { start: 0, end: file.length, label: null };
+  else for (const start of starts) yield* derBlocks(file, start);
+}
+
+/** Finds consecutive DER lists, which white space may separate. */
+function* derBlocks(file: Buffer, start: number): Generator<Block> {
+  for (;;) {
+    while (start < file.length && WHITE_SPACE.includes(file[start]!)) start++;
+    if (!startsWithDer(file, start)) return;
+    let end = file.length;
+    try {
+      end = start + new DerValue(file, start).raw.length;
+    } catch (error) {
+      // The list is truncated, which the parser reports.
+      if (!(error instanceof DerError)) throw error;
+    }
+    yield { start, end, label: null };
+    start = end;
+  }
+}
+
+/**
+ * Distinguishes DER from a comment that starts with "0", which is also the tag of a sequence. A
+ * signed list has at least 128 bytes, so its length starts with a byte that is not ASCII.
+ */
+function startsWithDer(file: Buffer, offset: number): boolean {
+  return file[offset] === Tag.Sequence && (file[offset + 1] ?? 0x80) >= 0x80;
+}
+
+/** Whether a PEM block is truncated, so that its END marker belongs to a later block. */
+function runsIntoNext(file: Buffer, { start, end, label }: Block): boolean {
+  return label !== null && end >= 0 && file.subarray(start + 1, end).includes(beginMarker(label));
+}
+
+function beginMarker(label: string): string {
+  return `-----BEGIN ${label}-----`;
+}
+
+function* decode(file: Buffer, { start, end, label }: Block): Generator<void, Buffer> {
+  if (label === null) return file.subarray(start, end);
+  if (end < 0) throw new DerError(`missing END marker for ${label}`);
+  return yield* fromBase64(file.subarray(start + beginMarker(label).length, end));
 }
 
 function* fromBase64(text: Buffer): Generator<void, Buffer> {
@@ -52,7 +146,7 @@ function* fromBase64(text: Buffer): Generator<void, Buffer> {
   return der.subarray(0, length);
 }
 
-function* serialsOf(der: Buffer): Generator<void, SerialNumbers> {
+function* parseList(der: Buffer, isFirst: boolean): Generator<void, RevokedList> {
   if (der[0] !== Tag.Sequence) throw new DerError("not a CRL in DER or PEM format");
   const fields = new DerValue(der).read(Tag.Sequence, "content");
   const time = (): DerValue | null =>
@@ -60,7 +154,8 @@ function* serialsOf(der: Buffer): Generator<void, SerialNumbers> {
   // The entries follow the version, the algorithm, the issuer and one or two times.
   fields.optional(Tag.Integer);
   fields.read(Tag.Sequence, "algorithm");
-  fields.read(Tag.Sequence, "issuer");
+  const issuer = fields.read(Tag.Sequence, "issuer");
+  const issuerCommonName = isFirst ? null : parseName(issuer).commonName;
   if (time() === null) throw new DerError("missing thisUpdate time");
   time();
   const entries = fields.optional(Tag.Sequence);
@@ -72,5 +167,5 @@ function* serialsOf(der: Buffer): Generator<void, SerialNumbers> {
     serials.at(-1)!.add(serial < 0n ? -serial : serial);
     if (++count % ENTRIES_PER_STEP === 0) yield;
   }
-  return serials;
+  return { issuerCommonName, serials };
 }

@@ -14,6 +14,7 @@ import { UnfinishedHandshakes } from "@kvorum/http2";
 import {
   type Chain,
   memoizeLast,
+  onChainBudgetExhausted,
   pemCertificates,
   secureContextOptions,
   servingLimitation,
@@ -38,6 +39,10 @@ import {
 } from "./limits.ts";
 import { NO_CERTIFICATE } from "./rejection.ts";
 import { RevocationList } from "./revocation-list.ts";
+
+const CHAIN_BUDGET_WARNING =
+  "stopped reading whole certificate chains, because this version of Node.js leaks them; " +
+  "a new chain with unordered or renewed intermediates may be rejected until a restart";
 
 export interface ServerSideOptions {
   /** The name used in log messages such as `rejected connection on client endpoint`. */
@@ -99,7 +104,11 @@ export class ServerSide {
   /** @throws TlsInputError if a file is unusable */
   static async open(options: ServerSideOptions): Promise<ServerSide> {
     const { crlFile } = options.files;
-    const revoked = crlFile === "" ? null : new RevocationList(crlFile, options.timers);
+    const { logger, timers } = options;
+    const warnOfList = (error: string): void =>
+      logger.warn("skipped a malformed certificate revocation list", { path: crlFile, error });
+    const revoked = crlFile === "" ? null : new RevocationList(crlFile, timers, warnOfList);
+    onChainBudgetExhausted(() => logger.warn(CHAIN_BUDGET_WARNING, { node: process.version }));
     const side = new ServerSide(options, revoked);
     side.context();
     return side;

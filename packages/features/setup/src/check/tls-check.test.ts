@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
+import { buildCertificate, buildCrl } from "@kvorum/net/testing";
 import { stringify } from "yaml";
 import { Workspace } from "../testing/workspace.ts";
 import { DAY_MS } from "../x509/validity.ts";
@@ -32,6 +33,18 @@ test("check names each mistake in a configuration file", async () => {
     assert.match(stdout, message);
     assert.equal(exit, code, stdout);
   }
+});
+
+test("check warns of a malformed later list in a CRL file", async () => {
+  using space = new Workspace();
+  await space.init("--local", "a");
+  const [file, crl] = [space.outside("edited.yml"), space.outside("both.crl")];
+  const valid = buildCrl(buildCertificate({ commonName: "CA" }), ["01"]);
+  writeFileSync(crl, Buffer.concat([valid, valid.subarray(0, 50)]));
+  writeFileSync(file, `client-crl-file: ${crl}\n${space.read("a/etcd.conf.yml")}`);
+  const { exit, stdout } = await space.run(["cert", "check", file]);
+  assert.match(stdout, /WARNING: .*both.crl is partly ignored: the list at byte \d+: /);
+  assert.equal(exit, 1);
 });
 
 test("check reports the validity period", async () => {
