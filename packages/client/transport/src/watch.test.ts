@@ -478,3 +478,38 @@ test("stopping a watch before a connection exists stops the connection attempts"
     assert.equal(streams.length, 0);
   }
 });
+
+test("a stream that fails for one watch's permission is reopened, so only that watch stops", async () => {
+  const { connection, nextStream } = scripted();
+  const denied = { status: 7, message: "etcdserver: permission denied" };
+  let opened = nextStream();
+  const [lost, kept] = [
+    connection.watch({ key: bytes("a") }),
+    connection.watch({ key: bytes("k") }),
+  ];
+  const first = await opened;
+  await settled();
+  first.deliver(created(0n));
+  first.deliver(created(1n));
+  await settled();
+  opened = nextStream();
+  first.fail(denied);
+  const second = await opened;
+  await settled();
+  const cancelReason = `rpc error: code = PermissionDenied desc = ${denied.message}`;
+  second.deliver(
+    pb.encodeWatchResponse({ watchId: -1n, created: true, canceled: true, cancelReason }),
+  );
+  second.deliver(created(0n));
+  second.deliver(event(6));
+  assert.equal((await take(lost, 1))[0]!.cancelReason, cancelReason);
+  const responses = kept[Symbol.asyncIterator]();
+  assert.equal((await responses.next()).value.events.length, 1);
+
+  opened = nextStream();
+  second.fail(denied);
+  const third = await opened;
+  await settled();
+  third.fail(denied);
+  await assert.rejects(responses.next(), { code: "PermissionDenied" }, "no watch was created");
+});
