@@ -439,6 +439,7 @@ function createApi(startup: Startup, { member, peerRequests }: OpenedMember): Ap
     electionTimeoutMs: config.electionTimeoutMs,
     stopsOnDefrag: config.featureGates.StopGRPCServiceOnDefrag,
     progressNotifyIntervalMs: config.watchProgressNotifyIntervalMs,
+    rechecksWatches: config.authRecheckWatches,
     jitter: Math.random,
     passwords,
     tokenPrefix: randomTokenPrefix,

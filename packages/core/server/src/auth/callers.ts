@@ -9,8 +9,9 @@
  * self-contained.
  */
 
+import { equalBytes } from "@kvorum/base";
 import type { CallContext, Peer } from "@kvorum/http2";
-import { RequestError } from "@kvorum/proto";
+import { type etcdserverpb, RequestError } from "@kvorum/proto";
 import { type Auth, type Caller, tokenIndex } from "@kvorum/store";
 import { GatewayPeer } from "./gateway-peer.ts";
 import {
@@ -21,13 +22,25 @@ import {
   SYSTEM_PRINCIPAL,
 } from "./identity.ts";
 import { MAX_NAMED_CALLERS } from "./limits.ts";
+import { isPermitted, unlessRejected } from "./rejections.ts";
 import type { TokenAuthority } from "./signed-tokens.ts";
 
 const BEARER = "Bearer ";
 const NO_CALLER: Caller = { username: "", authRevision: 0 };
 
 /** The parts of a call that identify its caller. */
-type CallOrigin = Pick<CallContext, "metadata" | "peer">;
+type CallOrigin = Pick<CallContext, "metadata" | "peer"> & {
+  /** Set for the inner calls of a Lock or Campaign. */
+  readonly waiter?: Waiter | null;
+};
+
+/** The user of a Lock or Campaign, as authorized at the start of the call. */
+export interface Waiter {
+  readonly username: string;
+  readonly passwordHash: Uint8Array;
+  /** The transaction that enqueued the waiter. */
+  readonly enqueue: etcdserverpb.TxnRequest;
+}
 
 export interface CallersOptions {
   readonly auth: Auth;
@@ -95,13 +108,43 @@ export class Callers {
     if (assigned === "system" || assigned?.isPreauthorized === true) return auth.rootCaller;
     if (assigned !== undefined) return this.#byName(assigned.user);
     const token = tokenOf(call);
-    if (token !== undefined) {
-      if (this.#tokens !== null) return this.#tokens.callerOf(token);
-      const caller = this.#byLogToken(token);
-      if (caller === null) throw new RequestError("InvalidAuthToken");
-      return caller;
-    }
-    return this.#certified(call) ?? NO_CALLER;
+    if (token === undefined) return this.#certified(call) ?? NO_CALLER;
+    return call.waiter ? this.#ofWaiter(token, call.waiter) : this.#byToken(token);
+  }
+
+  /**
+   * Records the user of a Lock or Campaign, so that the wait can outlast its token. Returns null
+   * unless the call has a token that is valid and current.
+   */
+  waiterOf(call: CallOrigin, enqueue: etcdserverpb.TxnRequest): Waiter | null {
+    const caller = unlessRejected(() => this.current(call));
+    const user = caller === null ? undefined : this.#auth.user(caller.username);
+    if (caller === null || user === undefined) return null;
+    return { username: caller.username, passwordHash: user.password, enqueue };
+  }
+
+  /**
+   * If a waiter's token has expired or is outdated, the waiter continues as its user, provided that
+   * it could log in with the same password and enqueue itself again. That grants no new access,
+   * because the wait returns and writes only the waiter's own key.
+   */
+  #ofWaiter(token: string, { username, passwordHash, enqueue }: Waiter): Caller {
+    const auth = this.#auth;
+    const byToken = unlessRejected(() => this.#byToken(token));
+    if (byToken !== null && byToken.authRevision >= auth.revision) return byToken;
+    const caller = this.#byName(username);
+    const password = auth.user(username)?.password;
+    const mayContinue =
+      password !== undefined &&
+      equalBytes(password, passwordHash) &&
+      isPermitted(() => auth.checkTxn(caller, enqueue));
+    return mayContinue ? caller : this.#byToken(token);
+  }
+
+  #byToken(token: string): Caller {
+    const caller = this.#tokens?.callerOf(token) ?? this.#byLogToken(token);
+    if (caller === null) throw new RequestError("InvalidAuthToken");
+    return caller;
   }
 
   /**

@@ -162,6 +162,7 @@ export interface ServerConfig {
   readonly peerDialUrls?: string;
   readonly authTokenTtlSeconds: number;
   readonly authTokenSharing: boolean;
+  readonly authRecheckWatches: boolean;
   readonly grpcGatewayCertAuth: boolean;
 
   readonly logLevel: string;
@@ -330,6 +331,7 @@ export function toServerConfig(
     bcryptCost: bcryptCost >= 4 && bcryptCost <= 31 ? bcryptCost : DEFAULT_BCRYPT_COST,
     rootPasswordFile: settings["root-password-file"],
     authTokenTtlSeconds: settings["auth-token-ttl"] || initialSettings()["auth-token-ttl"],
+    authRecheckWatches: settings["auth-recheck-watches"],
     authTokenSharing: settings["auth-token-sharing"],
     grpcGatewayCertAuth: settings["grpc-gateway-cert-auth"],
     logLevel: settings["log-level"],

@@ -20,6 +20,7 @@ import type { MaintenanceResult, PeerMaintenance, PeerRequests } from "@kvorum/p
 import { GrpcStatus } from "@kvorum/proto";
 import type { SizeObserver } from "@kvorum/store";
 import type { Counter, Gauge, Labelled, Logger, MetricsRegistry } from "@kvorum/telemetry";
+import { ExtensionPeer } from "../auth/extension-peer.ts";
 import type { Principal } from "../auth/identity.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import type { ServerConfig } from "../config/server-config.ts";
@@ -317,7 +318,7 @@ export class ExtensionRuntime {
 
 function originOf(member: GrpcMember, caller: LocalCaller): LocalCallOrigin {
   const { address = "local", admit, identity, maxResponseBytes, metadata = [] } = caller;
-  const peer: Peer = { address, tlsCommonName: null };
+  const peer = new ExtensionPeer(address);
   if (identity !== undefined) member.callers.assign(peer, identity);
   return {
     peer,

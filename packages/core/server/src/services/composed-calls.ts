@@ -15,7 +15,7 @@ import {
 } from "@kvorum/proto";
 import { OWN_LEASE_TTL_SECONDS } from "./limits.ts";
 import { LocalCallError } from "./local-call.ts";
-import { LocalCalls } from "./local-calls.ts";
+import { LocalCalls, type LocalCallsOptions } from "./local-calls.ts";
 import { callerOf } from "./redirects.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failCall, GatedRoutes } from "./unary.ts";
@@ -31,23 +31,27 @@ export class ComposedCalls {
     this.#timers = timers;
   }
 
-  /** Registers a unary method. The request bytes are copied, so the handler may retain them. */
+  /**
+   * Registers a unary method. The request bytes are copied, so the handler may retain them.
+   * @param options.isQueuing - the call waits in a queue. It keeps its position across leader
+   *   changes, and after its token has expired.
+   */
   unary<Request>(
     path: string,
     decode: (bytes: Uint8Array) => Request,
     handle: (request: Request, calls: LocalCalls) => Promise<Uint8Array>,
-    { waitsForLeader = false } = {},
+    { isQueuing = false } = {},
   ): void {
     const parse = (bytes: Uint8Array): Request => decode(bytes.slice());
     new GatedRoutes(this.#routes, this.#member).unary(path, parse, (request, call, bytes) => {
       const { redirects } = this.#member;
       // Inner calls are never redirected, because an earlier one may have had an effect.
       if (redirects.takes(call, "read", bytes)) return;
-      const calls = this.callsOf(call, { waitsForLeader });
-      const code = waitsForLeader ? errorWhenLost(call) : null;
+      const calls = this.callsOf(call, { waitsForLeader: isQueuing, isQueuing });
+      const code = isQueuing ? errorWhenLost(call) : null;
       const work = handle(request, calls).then((response) => call.respond(response));
       const guarded = code === null ? work : work.finally(this.failWhenLost(call, calls, code));
-      this.settle(call, guarded, { isRetryable: waitsForLeader });
+      this.settle(call, guarded, { isRetryable: isQueuing });
     });
   }
 
@@ -60,11 +64,14 @@ export class ComposedCalls {
     });
   }
 
-  callsOf(call: CallContext, { waitsForLeader }: { waitsForLeader: boolean }): LocalCalls {
+  callsOf(
+    call: CallContext,
+    options: Pick<LocalCallsOptions, "waitsForLeader" | "isQueuing">,
+  ): LocalCalls {
     const trust = (peer: Peer): void => this.#member.callers.assign(peer, "system");
     return new LocalCalls(this.#routes, call, {
       timers: this.#timers,
-      waitsForLeader,
+      ...options,
       trust,
       member: this.#member,
     });

@@ -29,7 +29,7 @@ export function registerElection(
       pb.encodeCampaignResponse(
         await withLease(calls, lease, (leaseId) => campaign(calls, { name, leaseId }, value)),
       ),
-    { waitsForLeader: true },
+    { isQueuing: true },
   );
 
   composed.unary(`${service}/Proclaim`, pb.decodeProclaimRequest, async (request, calls) => {
@@ -48,7 +48,7 @@ export function registerElection(
   gated.serverStream("Observe", streamGate, (bytes, call) => {
     afterTokenAppliedStream(member, call, bytes, (known) => {
       const { name } = pb.decodeLeaderRequest(known.slice());
-      const calls = composed.callsOf(call, { waitsForLeader: true });
+      const calls = composed.callsOf(call, { waitsForLeader: true, isQueuing: false });
       leaderMonitor.guard(call, () => calls.end("canceled"));
       longLived.add(call, () => calls.end("canceled"));
       composed.settle(

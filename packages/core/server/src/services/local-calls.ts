@@ -10,6 +10,7 @@ import { assert, MEMBER_REQUESTER, type Timers } from "@kvorum/base";
 import type { CallContext, CancelReason, GrpcRoutes, Peer, Route } from "@kvorum/http2";
 import type { RecipeCalls, WatchStart } from "@kvorum/locks";
 import { errorTable, GrpcStatus, type Init, etcdserverpb as pb, RequestError } from "@kvorum/proto";
+import type { Waiter } from "../auth/callers.ts";
 import { INNER_RETRY_PAUSE_MS, REVOKE_ATTEMPTS } from "./limits.ts";
 import { LocalCall, LocalCallError, type LocalCallOrigin } from "./local-call.ts";
 import type { ServedMember } from "./served-member.ts";
@@ -22,9 +23,11 @@ export interface LocalCallsOptions {
   readonly timers: Timers;
   /** If true, a read that finds no leader waits for the next leader instead of failing. */
   readonly waitsForLeader: boolean;
+  /** Whether the outer call is a Lock or Campaign, whose first transaction enqueues a waiter. */
+  readonly isQueuing: boolean;
   /** Grants every permission to calls from the given peer. */
   readonly trust: (peer: Peer) => void;
-  readonly member: Pick<ServedMember, "nowMs" | "withdrawals">;
+  readonly member: Pick<ServedMember, "callers" | "nowMs" | "withdrawals">;
 }
 
 export class LocalCalls implements RecipeCalls {
@@ -33,9 +36,12 @@ export class LocalCalls implements RecipeCalls {
   readonly #routes: GrpcRoutes;
   readonly #options: LocalCallsOptions;
   readonly #identity = new Map<string, string>();
+  readonly #metadata = (name: string): string | undefined => this.#identity.get(name);
   readonly #open = new Set<InnerCall>();
   #ended: RequestError | null = null;
   #endedMs: number | undefined;
+  /** Undefined until the first transaction of a Lock or Campaign. */
+  #waiter: Waiter | null | undefined;
   /** Called when the outer call is canceled. */
   onEnd: () => void = () => {};
 
@@ -85,7 +91,13 @@ export class LocalCalls implements RecipeCalls {
   }
 
   txn(request: Init<pb.TxnRequest>): Promise<pb.TxnResponse> {
-    return this.unary(`${KV}/Txn`, pb.encodeTxnRequest(request), pb.decodeTxnResponse);
+    const bytes = pb.encodeTxnRequest(request);
+    const { isQueuing, member } = this.#options;
+    if (isQueuing && this.#waiter === undefined) {
+      const origin = { peer: this.outer.peer, metadata: this.#metadata };
+      this.#waiter = member.callers.waiterOf(origin, pb.decodeTxnRequest(bytes.slice()));
+    }
+    return this.unary(`${KV}/Txn`, bytes, pb.decodeTxnResponse);
   }
 
   deleteRange(request: Init<pb.DeleteRangeRequest>): Promise<pb.DeleteRangeResponse> {
@@ -152,11 +164,10 @@ export class LocalCalls implements RecipeCalls {
   ): InnerCall {
     const route = this.#routes.find(path);
     assert(route !== undefined, `no method ${path}`);
-    return new InnerCall(route, this.outer, {
-      peer,
-      requester,
-      metadata: (name) => this.#identity.get(name),
-    });
+    const call = new InnerCall(route, this.outer, { peer, requester, metadata: this.#metadata });
+    call.isQueuing = this.#options.isQueuing;
+    call.waiter = this.#waiter ?? null;
+    return call;
   }
 
   /**
@@ -206,6 +217,10 @@ function isRetryable(error: unknown): boolean {
 export class InnerCall extends LocalCall {
   readonly outer: CallContext;
   isAbandoned = false;
+  /** Whether the outer call is a Lock or Campaign. */
+  isQueuing = false;
+  /** The user as whom the call continues if its token has expired. */
+  waiter: Waiter | null = null;
 
   constructor(route: Route, outer: CallContext, origin: LocalCallOrigin) {
     super(route, origin);

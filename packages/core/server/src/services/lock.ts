@@ -14,8 +14,7 @@ export function registerLock(composed: ComposedCalls): void {
       pb.encodeLockResponse(
         await withLease(calls, lease, (leaseId) => acquireLock(calls, { name, leaseId })),
       ),
-    // A waiter keeps its queue position across leader changes.
-    { waitsForLeader: true },
+    { isQueuing: true },
   );
 
   composed.unary(`${service}/Unlock`, pb.decodeUnlockRequest, async ({ key }, calls) => {

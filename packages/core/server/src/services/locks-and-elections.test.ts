@@ -120,7 +120,7 @@ test("canceling Lock deletes the waiter key and revokes an implicitly granted le
   assert.equal(site.member.store.lessor.list().length, 2);
 });
 
-test("a waiter is removed from the queue even if its token is no longer valid", async () => {
+test("a waiter is removed from the queue even if its password has changed", async () => {
   const site = new Site(1n, 2n);
   const { member } = site;
   const apply = (field: number, request: Uint8Array): void =>
@@ -140,7 +140,8 @@ test("a waiter is removed from the queue even if its token is no longer valid", 
   };
   const [waiting, withoutLease] = [await acquire(2n), await acquire(0n)];
   assert.deepEqual([waiting.status, withoutLease.status, site.keys().length], [null, null, 3]);
-  member.store.auth.tokens.dropAll();
+  const change = { ...user, hashedPassword: Buffer.from("hash(new)").toString("base64") };
+  apply(AuthField.USER_CHANGE_PASSWORD, etcdserverpb.encodeAuthUserChangePasswordRequest(change));
   const request = etcdserverpb.encodeDeleteRangeRequest({ key: utf8ToBytes("jobs/1") });
   apply(RequestField.DELETE_RANGE, request);
   await turns();

@@ -8,6 +8,7 @@
  * When that buffer is full, the stream rejects deliveries until the buffer drains. The hub then
  * resumes each watcher from where it stopped, so a slow reader uses no memory here. A blocked
  * stream also stops reading requests, which limits the number of responses that can queue up.
+ * With --auth-recheck-watches, a watcher also rejects deliveries while its user lacks the permission.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -31,13 +32,16 @@ import {
   type WatchSink,
   watchRejection,
 } from "@kvorum/store";
+import { ExtensionPeer } from "../auth/extension-peer.ts";
 import { GatewayPeer } from "../auth/gateway-peer.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
+import { WATCH_PERMISSION_GRACE_MS } from "./limits.ts";
 import { InnerCall } from "./local-calls.ts";
 import type { LongLivedStreams } from "./long-lived-streams.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failStream, gateError, resumableStreamGate } from "./unary.ts";
+import { WatchPermission } from "./watch-permission.ts";
 
 const PATH = "/etcdserverpb.Watch/Watch";
 /**
@@ -67,6 +71,8 @@ export interface WatchServiceOptions {
   readonly progressNotifyIntervalMs: number;
   /** Returns a stream's jitter, a number in [0, 1). */
   readonly jitter: () => number;
+  /** --auth-recheck-watches */
+  readonly rechecksWatches?: boolean;
 }
 
 /** Implemented by a call that an interceptor observes. */
@@ -136,6 +142,10 @@ class WatchStream {
   #isNew = true;
   /** Whether a watch has been created, so that the token was valid at some time. */
   #wasAuthorized = false;
+  /** The user for whom the last create request was checked. Null if auth was disabled. */
+  #username: string | null = null;
+  /** Set once a watcher has lacked its permission for too long. */
+  #denial: TimerHandle | null = null;
   /**
    * Requests that are queued until this member has applied the entry that issued the caller's
    * token. Null if no requests are waiting.
@@ -200,11 +210,36 @@ class WatchStream {
   close(): void {
     this.#isClosed = true;
     this.#progressTimer?.cancel();
+    this.#denial?.cancel();
     for (const { watcher } of this.#watchers.values()) {
       if (watcher !== null) this.#member.store.watchHub.cancel(watcher);
     }
     this.#account.releaseWatchers?.(this.#watchers.size);
     this.#watchers.clear();
+  }
+
+  /** Whether a watcher may receive events. If not, the hub keeps offering them. */
+  permits(watcher: Watcher, permission: WatchPermission): boolean {
+    const withheldMs = permission.withheldMs(this.#member.store.auth, watcher, this.#member);
+    if (withheldMs === null) return true;
+    if (withheldMs >= WATCH_PERMISSION_GRACE_MS) {
+      // Closing a stream runs its callbacks, which must not happen during a delivery.
+      this.#denial ??= this.#options.timers.soon(() =>
+        this.#fail(new RequestError("PermissionDenied")),
+      );
+    }
+    return false;
+  }
+
+  /** Returns null if the permission of a new watcher is not to be checked again. */
+  #trackPermission(): WatchPermission | null {
+    const call = this.#call;
+    if (this.#options.rechecksWatches !== true || this.#username === null) return null;
+    // A waiter's watch reveals nothing, and withholding its event would hold up the queue.
+    if (call instanceof InnerCall && call.isQueuing) return null;
+    // An extension decides for itself when its clients lose access.
+    if (call.peer instanceof ExtensionPeer) return null;
+    return new WatchPermission(this.#username, this.#member.store.auth.revision);
   }
 
   hasCapacity(sizeBytes: number): boolean {
@@ -312,6 +347,7 @@ class WatchStream {
     const { callers, store } = this.#member;
     try {
       const caller = callers.of(this.#call);
+      this.#username = caller?.username ?? null;
       if (caller === null) return null;
       const key = request.key.length === 0 ? FIRST_KEY : request.key;
       store.auth.checkRange(caller, { key, rangeEnd: request.rangeEnd });
@@ -386,6 +422,7 @@ class WatchStream {
       id = this.#nextId++;
     }
     const state = new StreamWatcher(this, id, request);
+    state.permission = this.#trackPermission();
     state.resumeRevision = request.startRevision || this.#member.store.revision;
     const { revision } = this.#member.store;
     if (request.startRevision > 0 && request.startRevision <= revision) state.historyEnd = revision;
@@ -449,6 +486,8 @@ class StreamWatcher implements WatchSink {
    * use until the client cancels the watch.
    */
   watcher: Watcher | null = null;
+  /** Null if the permission is checked only when the watcher is created. */
+  permission: WatchPermission | null = null;
   readonly wantsProgress: boolean;
   /** True if no event has been delivered since the last progress tick. */
   isIdle = true;
@@ -470,8 +509,9 @@ class StreamWatcher implements WatchSink {
     this.wantsProgress = request.progressNotify;
   }
 
-  deliver(_watcher: Watcher, batch: WatchBatch): boolean {
+  deliver(watcher: Watcher, batch: WatchBatch): boolean {
     const stream = this.#stream;
+    if (this.permission !== null && !stream.permits(watcher, this.permission)) return false;
     if (stream.isBlocked || !stream.hasCapacity(batch.events.length)) return false;
     if (this.historyEnd > 0) {
       // The first batch that reaches past the history may still start in it.

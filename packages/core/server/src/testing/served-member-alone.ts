@@ -3,7 +3,7 @@
  * in memory, and calls are plain objects that record their responses.
  */
 
-import { crc32c, GRPC_REQUESTER, utf8ToBytes } from "@kvorum/base";
+import { crc32c, GRPC_REQUESTER, type Timers, utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import type {
   BidiStreamHandler,
@@ -117,7 +117,13 @@ export class ServedMemberAlone implements ServedMember {
   readonly #ids = new RequestIds(1n, 0);
 
   constructor(
-    options: { trustsCertificates?: boolean; tokens?: TokenAuthority; passwords?: Passwords } = {},
+    options: {
+      trustsCertificates?: boolean;
+      tokens?: TokenAuthority;
+      passwords?: Passwords;
+      timers?: Timers;
+      rechecksWatches?: boolean;
+    } = {},
   ) {
     this.store = Store.open({
       backend: new MemoryBackend(),
@@ -142,7 +148,8 @@ export class ServedMemberAlone implements ServedMember {
     this.store.lessor.promote({ nowMs: 0, extendMs: 0 });
     let tokens = 0;
     this.services = createServices(this, {
-      timers: idleTimers,
+      timers: options.timers ?? idleTimers,
+      rechecksWatches: options.rechecksWatches ?? false,
       electionTimeoutMs: 1000,
       progressNotifyIntervalMs: 1000,
       jitter: () => 0,

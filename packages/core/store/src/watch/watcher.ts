@@ -14,6 +14,9 @@
  *   gone     was canceled or overtaken by a compaction; this state is final
  */
 
+import { latin1ToBytes } from "@kvorum/base";
+import { OPEN_END } from "./range-index.ts";
+
 /** Bits of WatchView.flags. */
 export const ViewFlag = { noPut: 1, noDelete: 2, prevKv: 4 } as const;
 
@@ -123,5 +126,12 @@ export class Watcher {
     this.sink = options.sink;
     this.view = options.view;
     this.nextRevision = options.nextRevision;
+  }
+
+  /** The watched keys, in the format of a range request. */
+  get keys(): { key: Uint8Array; rangeEnd: Uint8Array } {
+    const { begin, end } = this.view.range;
+    const rangeEnd = end === OPEN_END ? "\0" : (end ?? "");
+    return { key: latin1ToBytes(begin), rangeEnd: latin1ToBytes(rangeEnd) };
   }
 }
