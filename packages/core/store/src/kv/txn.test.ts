@@ -126,6 +126,33 @@ test("checkTxn() accepts what etcd accepts, including its quirks", () => {
   check({ success: [put("a")], failure: [put("a")] });
 });
 
+test("checkTxn() rejects a put that keeps part of a key after an open-ended delete", () => {
+  for (const flag of ["ignoreValue", "ignoreLease"]) {
+    const keep = (key: string): Op => ({ requestPut: { key: bytes(key), [flag]: true } });
+    const fromB = del("b", "\0");
+    for (const list of [
+      [fromB, keep("b")],
+      [del("\0", "\0"), keep("a")],
+      [fromB, del("x", "\0"), keep("c")],
+      [del("x", "\0"), fromB, keep("c")],
+      [fromB, nested({ failure: [nested({ success: [keep("c")] })] })],
+      [nested({ success: [fromB] }), keep("c")],
+      [nested({ success: [del("x", "\0")], failure: [fromB] }), nested({ success: [keep("c")] })],
+    ]) {
+      assert.throws(() => check({ success: list }), failsWith("DuplicateKey"));
+      assert.throws(() => check({ failure: list }), failsWith("DuplicateKey"));
+    }
+    for (const list of [
+      [fromB, keep("a")],
+      [keep("c"), fromB],
+      [del("a", "b"), keep("c")],
+      [nested({ success: [fromB], failure: [keep("c")] })],
+    ])
+      check({ success: list });
+    check({ success: [fromB], failure: [keep("c")] });
+  }
+});
+
 test("checkTxn() validates tens of thousands of nested deletes and puts quickly", () => {
   const leaf = (i: number): Txn => ({
     success: Array.from({ length: 40 }, (_, j) => del(`d${i}.${j}`)),
