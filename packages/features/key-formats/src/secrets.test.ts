@@ -33,6 +33,18 @@ test("private keys, URLs with passwords and secret settings are found", () => {
     assert.ok(isSecret("k", value), value);
 });
 
+test("the passwords of Redis and API keys with a version are found, also inside values", () => {
+  const apiKeys = ["APIv3Key", "apiv3key", "API_V3_KEY", "api-v2-keys", "wx.api.v3.key"];
+  for (const name of ["requirepass", "masterauth", "MASTER_AUTH", ...apiKeys]) {
+    assert.ok(isSecret(`app/${name}`), name);
+    for (const value of [`run --${name} x`, `a 1\n${name} x`, `{"${name}":"x"}`])
+      assert.ok(isSecret("k", value), value);
+  }
+  assert.ok(isSecret("pay/api/v3/key"));
+  for (const name of ["cacheV2Key", "apiV2Keyspace", "apiV3Url", "master_authority"])
+    assert.ok(!isSecret(name), name);
+});
+
 test("ordinary values are not secrets", () => {
   for (const value of [
     "-----BEGIN PUBLIC KEY-----",
