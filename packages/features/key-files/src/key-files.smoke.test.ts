@@ -439,6 +439,20 @@ test("a flattened value is masked by its old or new name", async (t) => {
   }
 });
 
+test("input with only line endings creates or repeats a value, but replaces none", async (t) => {
+  const { kvorum, save, state } = await start(t, { a: "1", b: "1", c: "\n", d: "1" });
+  for (const input of ["\n", "\r\n\n"])
+    assert.equal((await kvorum("import - --as-key a --apply", input)).exit, 1);
+  for (const [source, key, input] of [
+    [save("blank", "\n"), "b", ""],
+    ["-", "c", "\n"],
+    ["-", "d", " \n"],
+    ["-", "e", "\r\n"],
+  ])
+    assert.equal((await kvorum(`import ${source} --as-key ${key} --apply`, input)).exit, 0);
+  assert.deepEqual(await state(), { a: "1", b: "\n", c: "\n", d: " \n", e: "\r\n" });
+});
+
 test("empty input creates a key, and an empty file replaces a value", async (t) => {
   const { kvorum, save, state } = await start(t, { a: "1", b: "1" });
   assert.equal((await kvorum("import - --as-key a --check")).exit, 7);

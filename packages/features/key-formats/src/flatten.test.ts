@@ -95,6 +95,6 @@ test("one document is selected, and nothing is merged", () => {
     assert.throws(() => read(undefined, "---\n".repeat(150)), /99, 100 and 50 more each/);
     assert.deepEqual(read(1, "a: 1"), read(1));
     assert.throws(() => read(2, "a: 1"), /no document 2/);
-    assert.throws(() => read(1, "a: 1", "a.properties"), /only in YAML/);
+    assert.throws(() => read(1, "a: 1", "a.env"), /only in a YAML or .properties file/);
   }
 });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { withAdvice } from "./format-error.ts";
 import { entriesOf, parseImport } from "./import-file.ts";
 
 function read(text: string | Buffer, name: string, format?: string) {
@@ -27,6 +28,50 @@ test("properties have Java's separators, escapes and continued lines", () => {
       e: "",
       f: "=$a",
     });
+});
+
+const PROFILE = "spring.config.activate.on-profile";
+
+function keysOf(lines: string[], document?: number) {
+  const { items } = parseImport(Buffer.from(lines.join("\r\n")), "a.properties", { document });
+  return items!.map((item) => item!["key"]);
+}
+
+test("properties with Spring's profiles need a document", () => {
+  for (const lines of [
+    ["a=1", "#---", `${PROFILE}=dev`],
+    ["#---", "a=1", "!--- ", "", `${PROFILE}=dev`, "#---"],
+    ["a=1", "! x", "#---", "#---", `${PROFILE}=dev`],
+    ["a=1", "# x", "", "#---", `${PROFILE}=dev`],
+    ["a: 1", "#---", `${PROFILE}: dev`],
+  ]) {
+    for (const document of [undefined, 0, 1.5, 3])
+      assert.throws(() => keysOf(lines, document), /each start a .properties document/);
+    assert.deepEqual([keysOf(lines, 1), keysOf(lines, 2)], [["a"], [PROFILE]]);
+  }
+  assert.throws(
+    () => keysOf(["spring.profiles=dev", "a=1", "#---", "b=1", "c=1"]),
+    (error: Error) => {
+      const advice = withAdvice(error, { flatten: "FLATTEN", document: "N", asKey: "KEY" });
+      return /^Lines 1 and 4 .*use N, from 1 to 2/.test(advice) && !advice.includes("FLATTEN");
+    },
+  );
+});
+
+test("properties without a valid separator or without a profile are one document", () => {
+  for (const between of [
+    [" #---"],
+    ["#----"],
+    ["# x", "#---"],
+    ["#---", "", "! x"],
+    ["#---", "# x", "#---"],
+  ]) {
+    const lines = ["a=1", ...between, `${PROFILE}=dev`];
+    assert.deepEqual([keysOf(lines), keysOf(lines, 1)], Array(2).fill(["a", PROFILE]));
+    assert.throws(() => keysOf(lines, 2), /no document 2/);
+  }
+  assert.deepEqual(keysOf(["a=\\", "#---", `${PROFILE}=dev`]), ["a", PROFILE]);
+  assert.equal(keysOf(["a=1", "#---", "spring.profiles.active=dev"]).length, 2);
 });
 
 test("Latin-1, quotes and a repeated key cause warnings", () => {

@@ -29,7 +29,10 @@ function selectDocument(
     return stream;
   }
   if (number === undefined || starts[number - 1] === undefined)
-    throw new DocumentsError(starts.map((index) => lineAt(stream[index]!.offset)));
+    throw new DocumentsError(
+      starts.map((index) => lineAt(stream[index]!.offset)),
+      "YAML",
+    );
   const start = starts[number - 1]!;
   return [
     ...stream.slice(starts[number - 2], start).filter(({ type }) => type === "directive"),

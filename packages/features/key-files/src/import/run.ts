@@ -188,7 +188,7 @@ async function planAndApply(session: Session, source: Source, connection: readon
 async function rejectOverwrite({ name }: Source, pairs: AsyncIterable<Pair<Value>>): Promise<void> {
   for await (const pair of pairs) {
     if (!pair.current || hasValue(pair.current, pair.wanted) || skipOf(pair)) continue;
-    const message = `${name} is empty, so the value of "${bytesToText(pair.key)}" was not replaced. To store an empty value, import an empty file, such as /dev/null.`;
+    const message = `${name} is empty or has only line endings, so the value of "${bytesToText(pair.key)}" was not replaced. To store an empty value, import an empty file, such as /dev/null.`;
     throw new CommandError(ExitCode.Error, printable(message));
   }
 }
