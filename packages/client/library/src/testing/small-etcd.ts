@@ -272,8 +272,14 @@ export class SmallEtcd {
     return { kvs: more ? kvs.slice(0, limit) : kvs, count: found.length, more };
   }
 
-  #holds({ key, target, result, ...than }: pb.Compare): boolean {
-    const entry = this.#entries.find((one) => bytesToLatin1(one.key) === bytesToLatin1(key));
+  /** Checks only the first key of a range, and compares values and leases only for equality. */
+  #holds({ key, rangeEnd, target, result, ...than }: pb.Compare): boolean {
+    const [entry] = this.#range(
+      pb.decodeRangeRequest(pb.encodeRangeRequest({ key, rangeEnd })),
+    ).kvs;
+    if (target === pb.CompareTarget.VALUE)
+      return entry !== undefined && bytesToLatin1(entry.value) === bytesToLatin1(than.value!);
+    if (target === pb.CompareTarget.LEASE) return (entry?.lease ?? 0n) === than.lease;
     const [is, wanted] =
       target === pb.CompareTarget.CREATE
         ? [entry?.createRevision, than.createRevision]

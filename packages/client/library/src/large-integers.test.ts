@@ -1,0 +1,123 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SeededRandom } from "@kvorum/base";
+import { testSeeds } from "@kvorum/base/testing";
+import { ValueError } from "./codecs.ts";
+import { SmallEtcd } from "./testing/small-etcd.ts";
+
+/** Replaces A, B and C with integers that round to the same number. */
+const spell = (text) =>
+  text.replace(/[A-C]/g, (id) => `734003212345678901${id.charCodeAt(0) - 64}`);
+
+const rewrites = {
+  "update()": (json, change) => json.update("k", change),
+  "atomically()": (json, change) =>
+    json.atomically(async (view) => view.put("k", change(await view.get("k")))),
+  "a move": (json, change) =>
+    json.atomically(async (view) => view.put("k", change(await view.get("source")))),
+};
+
+/** Returns the stored text, or null if the rewrite failed with a ValueError and wrote nothing. */
+async function rewritten(text, change, rewrite = rewrites["update()"], validator = undefined) {
+  const { store } = new SmallEtcd().connect();
+  for (const key of ["k", "source"]) await store.put(key, text);
+  try {
+    await rewrite(store.json(validator), change);
+  } catch (error) {
+    assert.ok(error instanceof ValueError, String(error));
+    assert.equal(await store.get("k"), text);
+    return null;
+  }
+  return await store.get("k");
+}
+
+for (const [name, rewrite] of Object.entries(rewrites)) {
+  test(`${name} keeps the digits of large integers, or fails if they are ambiguous`, async () => {
+    for (const [before, change, after] of [
+      ["\ufeff A", (id) => ({ id, copy: id, n: 2 ** 60 }), `{"id":A,"copy":A,"n":${2 ** 60}}`],
+      ['{"a":A,"b":B,"c":-C}', (v) => ({ b: v.b, ...v }), '{"b":B,"a":A,"c":-C}'],
+      ['{"s":"\\"C","a":A}', (v) => v, '{"s":"\\"C","a":A}'],
+      ['{"9":A,"1":B,"__proto__":C}', (v) => v, '{"1":B,"9":A,"__proto__":C}'],
+      ["[A,B,C]", (v) => [0, ...v], "[0,A,B,C]"],
+      ['[{"a":A,"b":B,"n":1}]', ([v]) => [{ ...v, n: 2 }], '[{"a":A,"b":B,"n":2}]'],
+      ["[[A,1],[B,2]]", (v) => v.reverse(), "[[B,2],[A,1]]"],
+      ["[[A,1],[A,1],[B,2]]", (v) => v.slice(1), "[[A,1],[B,2]]"],
+      ["[A,1.0e21,1e21]", (v) => v, "[A,1e+21,1e+21]"],
+      ["[A,B,C]", (v) => v.slice(1), null],
+      ['{"a":A,"b":B}', (v) => ({ c: v.b }), null],
+      ["[[A,1],[B,2]]", ([a, b]) => [[a[0], 2], b], null],
+    ]) {
+      const expected = after && spell(after);
+      assert.equal(await rewritten(spell(before), change, rewrite), expected, before);
+    }
+  });
+}
+
+test("a validated view keeps large integers, and a key's own value takes precedence", async () => {
+  const keep = (value) => value;
+  assert.equal(await rewritten(spell("A"), keep, undefined, Number.isInteger), spell("A"));
+  const { store } = new SmallEtcd().connect();
+  await store.put("a", spell("A"));
+  await store.put("b", spell("B"));
+  await store.json().atomically(async (view) => {
+    for (const key of ["a", "b"]) await view.put(key, [await view.get(key)]);
+  });
+  assert.deepEqual([await store.get("a"), await store.get("b")], [spell("[A]"), spell("[B]")]);
+});
+
+test("update() takes the digits from the value that it read after a conflict", async () => {
+  const { store } = new SmallEtcd().connect();
+  await store.put("k", spell("A"));
+  let attempts = 0;
+  await store.json().update("k", async (id) => {
+    if (attempts++ === 0) await store.put("k", spell("B"));
+    return [id];
+  });
+  assert.equal(await store.get("k"), spell("[B]"));
+});
+
+/** Builds a document whose large integers are strings that start with `#`, so that they stay exact. */
+function randomValue(random, depth, labels) {
+  const kind = random.below(depth === 0 ? 2 : 5);
+  if (kind === 0) return `#${(1n << 62n) + BigInt(random.below(3) * 5000 + random.below(4))}`;
+  if (kind === 1) return random.below(3);
+  const children = Array.from({ length: random.below(4) }, () =>
+    randomValue(random, depth - 1, labels),
+  );
+  if (kind === 2) return children;
+  return { label: labels.next++, ...Object.fromEntries(children.map((one, i) => [`p${i}`, one])) };
+}
+
+/**
+ * Makes the same edits in the exact and in the rounded document. No edit gives an array element the
+ * earlier content of another one, which would be the same as swapping their integers.
+ */
+function edit(value, random) {
+  if (typeof value !== "object") return value;
+  const isEdited = random.chance(1, 4);
+  if (!Array.isArray(value)) {
+    const fields = Object.entries(value).map(([name, field]) => [name, edit(field, random)]);
+    return Object.fromEntries(isEdited ? [["note", "edited"], ...fields.slice(0, 3)] : fields);
+  }
+  const items = value.map((item) => edit(item, random));
+  if (isEdited) items.splice(random.below(items.length + 1), random.below(2), "new");
+  return items;
+}
+
+for (const seed of testSeeds("1-3")) {
+  test(`a rewrite changes no integer that it left in place, or fails (seed ${seed})`, async () => {
+    const random = new SeededRandom(seed);
+    const textOf = (exact) => JSON.stringify(exact).replace(/"#(\d+)"/g, "$1");
+    let successes = 0;
+    for (let round = 0; round < 300; round++) {
+      const exact = randomValue(random, 3, { next: 0 });
+      const editSeed = random.below(1 << 30);
+      const change = (value) => edit(value, new SeededRandom(editSeed));
+      const stored = await rewritten(textOf(exact), change);
+      if (stored === null) continue;
+      assert.equal(stored, textOf(change(exact)), textOf(exact));
+      successes++;
+    }
+    assert.ok(successes > 200, `${successes} successes`);
+  });
+}
