@@ -23,3 +23,24 @@ test("a number that JSON cannot represent is not stored as null", async () => {
   );
   assert.equal(await stock.get("stock"), 5);
 });
+
+test("Counter.add() stores the exact sum of integers, or fails and stores nothing", async () => {
+  for (const options of [{}, { receiptPrefix: "receipts/" }]) {
+    for (const [before, amount, after] of [
+      ["9007199254740991", 1, "9007199254740992"],
+      ["9007199254740992", 1, RangeError],
+      ["9007199254740993", 1, "9007199254740994"],
+      [" 1790000000000000001\n", 1, RangeError],
+      [String(2 ** 60), 2 ** 60, String(2n ** 61n)],
+      ["1", 0.5, "1.5"],
+      ["1e308", 1e308, TypeError],
+    ]) {
+      const { store } = new SmallEtcd().connect();
+      await store.put("n", before);
+      const added = new Counter(store, "n", options).add(amount);
+      if (typeof after === "string") assert.equal(await added, Number(after));
+      else await assert.rejects(added, after);
+      assert.equal(await store.get("n"), typeof after === "string" ? after : before);
+    }
+  }
+});

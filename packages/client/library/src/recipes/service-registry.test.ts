@@ -58,3 +58,17 @@ test("a value that is not an instance does not hide the valid instances", async 
   assert.deepEqual(await registry.instances("web"), [{ address: "a:1" }]);
   await registration.close();
 });
+
+test("after a failed renew(), a registration can be updated, and close() unlists it", async () => {
+  const etcd = new SmallEtcd();
+  const registry = new ServiceRegistry(etcd.connect().store);
+  const registration = await registry.register("web", { address: "a:1" });
+  await registration.renew();
+  etcd.onCall = rejectPuts;
+  await assert.rejects(registration.renew());
+  etcd.onCall = () => {};
+  await registration.update({ address: "b:2" });
+  assert.deepEqual(await registry.instances("web"), [{ address: "b:2" }]);
+  await registration.close();
+  assert.deepEqual([etcd.keys, etcd.leases.size], [[], 0]);
+});
