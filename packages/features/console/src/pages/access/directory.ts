@@ -4,14 +4,7 @@ import { fromBase64 } from "@kvorum/key-formats/bytes";
 import { rpc } from "../../api/client.ts";
 import { isProblem } from "../../api/problem.ts";
 import type { Permission } from "../../api/types.ts";
-import { ALL_KEYS, ROOT, spanOfRange } from "./permissions.ts";
-
-/** A permission in the gateway's JSON, which omits default values. */
-interface StoredPermission {
-  readonly permType?: "READ" | "WRITE" | "READWRITE";
-  readonly key?: string;
-  readonly range_end?: string;
-}
+import { ALL_KEYS, ROOT, type StoredPermission, spanOfRange } from "./permissions.ts";
 
 export interface Grant extends Permission {
   readonly role: string;

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import {
   ALL_KEYS,
   coverageOf,
+  keepsWiderAccess,
   kindOf,
   type Span,
   spanOfKey,
@@ -36,4 +37,15 @@ test("adjacent permissions cover a span together, and a gap leaves it partly cov
   assert.equal(coverageOf(readable(app), "read", spanOfKey("app0")), "none");
   assert.equal(coverageOf(readable(app), "read", ALL_KEYS), "some");
   assert.equal(coverageOf(readable(ALL_KEYS), "write", app), "none");
+});
+
+test("a narrower permission replaces a wider one only if that is the first at its key", () => {
+  const [key, prefix] = [{ key: "a" }, { key: "a", range_end: "b" }];
+  const keeps = (stored, permType) => keepsWiderAccess(stored, { ...prefix, permType });
+  const wide = { ...prefix, permType: "READWRITE" };
+  assert.equal(keeps([key, wide], "READ"), true);
+  assert.equal(keeps([key, prefix], "WRITE"), true);
+  assert.equal(keeps([key, prefix], "READ"), false);
+  assert.equal(keeps([key, prefix], "READWRITE"), false);
+  assert.equal(keeps([{ key: "0" }, wide, { ...key, permType: "WRITE" }], "READ"), false);
 });

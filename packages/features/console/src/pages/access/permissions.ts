@@ -11,6 +11,13 @@ export type Span = Pick<Permission, "from" | "to">;
 export type Operation = "read" | "write";
 export type Coverage = "all" | "some" | "none";
 
+/** A permission in the gateway's JSON, which omits default values. */
+export interface StoredPermission {
+  readonly permType?: "READ" | "WRITE" | "READWRITE";
+  readonly key?: string;
+  readonly range_end?: string;
+}
+
 export const ROOT = "root";
 const FIRST_KEY = "\0";
 export const ALL_KEYS: Span = { from: FIRST_KEY };
@@ -59,4 +66,22 @@ export function coverageOf(
     if (compareKeys(to, covered) > 0) covered = to;
   }
   return relevant.length > 0 ? "some" : "none";
+}
+
+/**
+ * Whether a role keeps access to the same keys that a new permission omits. A grant replaces only
+ * the first of the permissions that start at its key, and is otherwise added to them.
+ */
+export function keepsWiderAccess(
+  stored: readonly StoredPermission[],
+  granted: Required<StoredPermission>,
+): boolean {
+  if (granted.permType === "READWRITE") return false;
+  return stored
+    .filter(({ key }) => key === granted.key)
+    .slice(1)
+    .some(
+      ({ permType = "READ", range_end = "" }) =>
+        range_end === granted.range_end && permType !== granted.permType,
+    );
 }

@@ -101,6 +101,8 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     assert.deepEqual(await page.locator(".diff-line.removed bdi").allTextContents(), ["a", "D"]);
     await assertAccessible(page);
     await submit(page, "Merge and review");
+    await page.locator(".diff-line.added", { hasText: "D" }).waitFor();
+    assert.deepEqual(await page.locator(".diff-line.removed bdi").allTextContents(), ["d"]);
     await button(page, "Save").click();
     await button(page, "Edit").waitFor();
     assert.deepEqual(await stored("conflict"), { conflict: "1a\nb\nc\nD\n" });
@@ -314,6 +316,43 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     await fixture.api("POST", "rpc/kv/compaction", { revision: first + 2, physical: true });
     await page.goto(fixture.url(`keys?key=past/a&revision=${first}`));
     await shows(page, "History is compacted");
+  });
+
+  test("a key whose lease has ended is skipped by a restore, and an edit warns about it", async (t) => {
+    const { id } = await fixture.api("POST", "leases?ttl=600");
+    const { revision } = await fixture.api("PUT", `keys/ended/a?lease=${id}`, "leased");
+    const page = await fixture.open(t, "keys?key=ended/a");
+    await button(page, "Edit").click();
+    await button(page, "Save").waitFor();
+    await editor(page).pressSequentially("x");
+    await fixture.api("DELETE", `leases/${id}`);
+    await button(page, "Save").click();
+    await shows(page, "If you create it again, it will be permanent");
+    await submit(page, "Discard my edit");
+    await fixture.put({ "ended/a": "permanent", "ended/b": "later" });
+    await page.goto(fixture.url(`keys?prefix=ended/&revision=${revision}`));
+    await button(page, "Restore").click();
+    await submit(page, "Restore");
+    assert.deepEqual(await stored("ended/"), { "ended/a": "permanent" });
+  });
+
+  test("a file that is chosen again is imported with its new contents", async (t) => {
+    const page = await fixture.open(t, "keys");
+    await choose(page, "More actions", "Import keys");
+    const input = page.getByLabel("File to import");
+    const buffer = Buffer.from('{"again/old":"1"}');
+    await input.setInputFiles({ name: "a.json", mimeType: "application/json", buffer });
+    await shows(page, "again/old");
+    // Chromium's file dialog cannot be automated, so replay what it does for the same path.
+    await input.evaluate((element: HTMLInputElement) => {
+      const transfer = new DataTransfer();
+      transfer.items.add(new File(['{"again/new":"2"}'], "a.json"));
+      element.files = transfer.files;
+      element.dispatchEvent(new Event("cancel", { bubbles: true }));
+    });
+    await shows(page, "again/new");
+    await submit(page, "Import");
+    assert.deepEqual(await stored("again/"), { "again/new": "2" });
   });
 
   test("markup, control characters and right-to-left text are displayed as text", async (t) => {

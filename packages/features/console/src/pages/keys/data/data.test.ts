@@ -35,6 +35,15 @@ test("a restore changes only what differs, and keeps the leases of existing keys
   assert.deepEqual(changes[0]!.after, { value: "1", lease: "new" });
 });
 
+test("a restore makes a key permanent again, even if its value is unchanged", () => {
+  const past = [entry("same", "1"), entry("changed", "1")];
+  const now = byKey([entry("same", "1", "new"), entry("changed", "2", "new")]);
+  assert.deepEqual(
+    restoreSteps(past, now).map(([change]) => change.after),
+    Array(2).fill({ value: "1", lease: null }),
+  );
+});
+
 test("a rename is one step that can be inverted, and must not overlap its source", () => {
   const [step] = copySteps([entry("a", "1")], () => "b", byKey([]), true);
   const undo = invert(step!, 9).map((change) => [

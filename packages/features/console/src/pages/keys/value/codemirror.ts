@@ -47,6 +47,13 @@ const theme = EditorView.theme({
     background: "var(--surface)",
     fontSize: "inherit",
   },
+  ".cm-panel.cm-search label": {
+    display: "inline-flex",
+    alignItems: "center",
+    gap: "4px",
+    verticalAlign: "middle",
+  },
+  ".cm-panel.cm-search input[type=checkbox]": { margin: "0" },
   ".cm-searchMatch": {
     background: "var(--warning-soft)",
     outline: "1px solid var(--border-strong)",

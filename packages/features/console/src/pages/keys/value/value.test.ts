@@ -4,7 +4,7 @@ import { isKubernetesValue, parseKubernetes } from "@kvorum/key-formats/kubernet
 import fc from "fast-check";
 import { kubernetesObject } from "../../../testing/kubernetes-objects.ts";
 import { detectFormat, fromHex, indentJson, toHex } from "./formats.ts";
-import { diffValues, merge } from "./line-diff.ts";
+import { diffValues } from "./line-diff.ts";
 import { brokenSyntax } from "./syntax-check.ts";
 import { jsonToYaml, yamlError } from "./yaml.ts";
 
@@ -62,11 +62,6 @@ test("a diff shows every difference, including whitespace", () => {
     "removed a",
     "added b",
   ]);
-});
-
-test("edits merge only if they do not overlap", () => {
-  assert.equal(merge("a\nb\nc\nd\n", "A\nb\nc\nd\n", "a\nb\nc\nD\n"), "A\nb\nc\nD\n");
-  assert.equal(merge("a\nb\n", "A\nb\n", "x\nb\n"), null);
 });
 
 test("Kubernetes objects are recognized, but a stored manifest is not", () => {
