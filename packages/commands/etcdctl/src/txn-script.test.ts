@@ -7,13 +7,13 @@ import { parseComparison, readTransaction } from "./txn-script.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-async function read(input: string) {
+async function read(input: string, isSavedFile = false) {
   const terminal = new ScriptedTerminal({ input });
   const prompts: string[] = [];
   const request = await readTransaction(terminal, {
     prompt: (title) => prompts.push(title),
     usage: (command) => `usage of ${command}\n`,
-    isSavedFile: false,
+    isSavedFile,
   });
   return { request, prompts, terminal };
 }
@@ -180,4 +180,14 @@ test("a missing closing quote is an error, even if a later statement has quotes"
     });
   }
   assert.equal((await rejection('\nput a "x\\\ny"\n\n\n')).message, "invalid syntax");
+});
+
+test("a Unicode space is part of a word, except at the end of a line", async () => {
+  const { request } = await read("\nput a x\u3000'y\nput b x\ufeff\u3000\n\n\n");
+  const values = request.success.map(({ requestPut }) => requestPut.value);
+  assert.deepEqual(values, [bytes("x\u3000'y"), bytes("x\ufeff")]);
+});
+
+test("a put without a value does not take it from the rest of a file", async () => {
+  await assert.rejects(read("\nput a\nput b 1\n\n\n", true), /put command needs 1 argument/);
 });

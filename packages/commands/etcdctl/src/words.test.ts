@@ -10,6 +10,11 @@ test("splitWords() handles double quotes, single quotes and whitespace", () => {
   assert.deepEqual(splitWords("   "), []);
 });
 
+test("splitWords() splits only at ASCII whitespace", () => {
+  const words = ["put", "\u00a0a\u2003b", "c\u3000d\v\ufeffe"];
+  assert.deepEqual(splitWords(words.join(" \t\f")), words);
+});
+
 test("splitWords() rejects an invalid escape in double quotes", () => {
   assert.throws(() => splitWords('put "\\q"'), { name: "CommandError", exitCode: 3 });
 });

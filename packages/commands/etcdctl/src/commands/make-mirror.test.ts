@@ -4,7 +4,7 @@ import { bytesToText } from "@kvorum/base";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { runWords } from "../testing/run-words.ts";
 import { ScriptedMember } from "../testing/scripted-member.ts";
-import { destinationPrefix } from "./make-mirror.ts";
+import { destinationPrefix, transactionsOf } from "./make-mirror.ts";
 
 test("make-mirror uses the source prefix unless --dest-prefix or --no-dest-prefix is set", () => {
   const prefixOf = (given: { prefix?: string; "dest-prefix"?: string }, hasNone = false) =>
@@ -32,4 +32,15 @@ test("an unreachable destination is reported at startup", async () => {
   ]);
   assert.equal(exit, 2);
   assert.match(stderr, /^Error: context deadline exceeded: no server reached .*nowhere/);
+});
+
+test("a revision is mirrored in one transaction, unless it exceeds a limit other than 0", () => {
+  const events = [2, 2, 2, 3].map((modRevision) => ({ kv: { modRevision } }));
+  const sizes = (maxOps) => transactionsOf(events, maxOps).map(({ length }) => length);
+  assert.deepEqual([0, 1, 2, 3].map(sizes), [
+    [3, 1],
+    [1, 1, 1, 1],
+    [2, 1, 1],
+    [3, 1],
+  ]);
 });

@@ -121,7 +121,8 @@ export async function revokeRole(call: CommandCall): Promise<number> {
 async function promptPassword(call: CommandCall, name: string): Promise<string> {
   const { terminal } = call;
   if (!call.flags.bool("interactive")) {
-    return /\S+/.exec(terminal.readLine() ?? "")?.[0] ?? "";
+    // Like Go's Scanf, and unlike `\S`, this keeps U+FEFF.
+    return /\P{White_Space}+/u.exec(terminal.readLine() ?? "")?.[0] ?? "";
   }
   const first = await promptForPassword(call, `Password of ${name}: `);
   if (first === "") throw badArguments("empty password");

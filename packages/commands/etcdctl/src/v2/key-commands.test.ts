@@ -53,3 +53,24 @@ test("ls mentions kvorum ls on a terminal if it finds nothing", async (t) => {
     }
   }
 });
+
+test("set collapses repeated slashes, and sends bytes that are not UTF-8 unchanged", async (t) => {
+  const requests = [];
+  const server = createServer(async (request, response) => {
+    requests.push(`${request.url} ${Buffer.concat(await request.toArray())}`);
+    response.end(JSON.stringify({ action: "set", node: { key: "/k", value: "v" } }));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  const flags = ["--no-sync", "--endpoints", `http://127.0.0.1:${server.address().port}`];
+  const input = Buffer.from("\xff a+\xc3\xa9", "latin1");
+  for (const args of [
+    ["/app//k \udcfd", "--swap-with-value", "\udcfe"],
+    ["/dir//", "\udcff"],
+  ])
+    assert.equal(await runV2([...flags, "set", ...args], new ScriptedTerminal({ input })), 0);
+  assert.deepEqual(requests, [
+    "/v2/keys/app/k%20%FD?prevValue=%FE value=%FF+a%2B%C3%A9",
+    "/v2/keys/dir/ value=%FF",
+  ]);
+});

@@ -3,7 +3,7 @@
  * are unrelated to those of the v3 API. See docs/spec/v2-api.md 10.
  */
 
-import { bytesToLatin1, bytesToUtf8, latin1ToBytes, utf8ToBytes } from "@kvorum/base";
+import { bytesToLatin1, bytesToText, bytesToUtf8, latin1ToBytes, utf8ToBytes } from "@kvorum/base";
 import { ACCOUNTS_ROOT, type Keyspace } from "@kvorum/store";
 
 /** Key patterns. A trailing `*` matches every key with that prefix. */
@@ -146,5 +146,6 @@ function bytesOfText(text: string): string {
 }
 
 function textOfBytes(bytes: string): string {
-  return bytesToUtf8(latin1ToBytes(bytes));
+  // Unlike bytesToUtf8(), this keeps a name's leading byte order mark.
+  return bytesToText(latin1ToBytes(bytes));
 }

@@ -341,3 +341,13 @@ test("open() names the record that it cannot decode", () => {
   counter.put("auth", utf8ToBytes("authRevision"), new Uint8Array(3));
   assert.throws(() => h.store.reload(counter), /64-bit counter/);
 });
+
+test("the lists of users and roles keep a name's leading byte order mark", () => {
+  const h = new AuthHarness();
+  h.addRole("\ufeffr", []);
+  h.addUser("\ufeffu", []);
+  assert.deepEqual(
+    [h.store.auth.userNames(), h.store.auth.roleNames()],
+    [["\ufeffu"], ["\ufeffr"]],
+  );
+});
