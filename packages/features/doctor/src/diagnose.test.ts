@@ -160,6 +160,10 @@ const cases: readonly (readonly [expected: string, change: Change])[] = [
   ["warning m1 is near its quota", { before: { dbBytes: 1.7 * GIB, dbInUseBytes: GIB }, after: { dbBytes: 1.7 * GIB, dbInUseBytes: GIB, keys: 1e6 } }],
   ["warning m1 is approaching its quota", { before: { dbBytes: GIB, dbInUseBytes: GIB }, after: { dbBytes: 1.01 * GIB, dbInUseBytes: 1.01 * GIB, keys: 1e6 } }],
   ["critical The disk of m1 is stalled", { after: readMetrics("kvorum_wal_sync_age_seconds 5").values }],
+  ["warning Doctor is not allowed to examine m1", { member: { error: "etcdserver: user name is empty" } }],
+  ["warning Doctor is not allowed to examine m1", { member: { error: "etcdserver: authentication failed, invalid user ID or password" } }],
+  ["critical m1 cannot write its audit log", { after: readMetrics("kvorum_audit_write_failing 1").values }],
+  ["critical The intermediate CA certificate of m1 has expired", { member: { certificates: [{ ...certificate, role: "intermediate CA", notAfterMs: 1 }] } }],
   ["warning The disk of m1 is nearly full", { after: { availableBytes: 0.2 * GIB } }],
   ["warning Compaction is far behind", { after: { dbBytes: GIB, dbInUseBytes: GIB }, before: { dbBytes: GIB } }],
   ['warning The prefix "logs/" causes most of the growth', { cluster: { writes: { seconds: 10, writes: 100, bytes: 1e8, key: null, prefix } } }],
@@ -344,4 +348,9 @@ test("all slow links get the heartbeat interval that the slowest one needs", () 
     findings.map(({ commands }) => commands.at(-1)),
     [advice],
   );
+});
+
+test("the space check is not ok if the alarms could not be read", () => {
+  const { checks } = diagnosis({ cluster: { alarms: null } });
+  assert.notEqual(checks.find(({ id }) => id === "space").status, "ok");
 });

@@ -80,3 +80,13 @@ test("a mistake in a policy is an error that locates it", () => {
     assert.throws(() => parsePolicy(Buffer.from(text)), message, text);
   }
 });
+
+test("an excluded prefix hides a permission change only if the rule lists the verb auth", () => {
+  assert.equal(levelOf("auth", "/events/", "/events0"), "metadata");
+  assert.equal(levelOf("auth", "/events/", "", { user: "007", auth: "basic" }), "none");
+  const explicit = parsePolicy(
+    Buffer.from("rules: [{prefixes: [/e], verbs: [auth], level: none}]"),
+  );
+  const event = eventOf("auth", "/e");
+  assert.equal(explicit.levelOf(event, event, "auth"), "none");
+});

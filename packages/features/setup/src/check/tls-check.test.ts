@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { buildCertificate, buildCrl } from "@kvorum/net/testing";
+import { buildCertificate, buildCrl, Pki, pairOf } from "@kvorum/net/testing";
 import { stringify } from "yaml";
 import { Workspace } from "../testing/workspace.ts";
 import { DAY_MS } from "../x509/validity.ts";
@@ -61,6 +61,33 @@ test("check reports the validity period", async () => {
     const { exit, stdout } = await space.run(["cert", "check", space.path("a/etcd.conf.yml")]);
     assert.match(stdout, message);
     assert.equal(exit, code);
+  }
+});
+
+test("check reports an expiring intermediate CA, unless one of the files has its renewal", async () => {
+  using space = new Workspace();
+  space.nowMs = Date.now();
+  const pki = new Pki("of the check");
+  const hours = [-1, 4800];
+  const root = pki.root({ hours });
+  const old = pki.intermediate(root, { hours: [-1, 48] });
+  const renewed = pki.intermediate(root, { keys: old.keys, hours });
+  const leaf = pki.leaf(old, { hours });
+  const url = "https://127.0.0.1:2379";
+  for (const [intermediates, cas, isReported] of [
+    [[old], [root], true],
+    [[old, renewed], [root], false],
+    [[old], [root, renewed], false],
+  ]) {
+    const { cert, key } = pairOf(leaf, ...intermediates);
+    const ca = cas.map(({ pem }) => pem).join("");
+    const flags = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`];
+    for (const [name, pem] of Object.entries({ cert, key, "trusted-ca": ca })) {
+      writeFileSync(space.outside(name), pem);
+      flags.push(`--${name}-file=${space.outside(name)}`);
+    }
+    const { stdout } = await space.run(["cert", "check", "--", ...flags]);
+    assert.equal(/WARNING: The intermediate CA in .* expires/.test(stdout), isReported, stdout);
   }
 });
 

@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
+import { createServer } from "node:tls";
+import { Pki, pairOf } from "@kvorum/net/testing";
+import { localCertificates, presentedCertificate } from "./certificates.ts";
+
+test("the intermediate CA that issued a certificate is examined, unless it has been renewed", async (t) => {
+  const pki = new Pki("of doctor");
+  const root = pki.root();
+  const old = pki.intermediate(root, { hours: [-1, 48] });
+  const renewed = pki.intermediate(root, { keys: old.keys, hours: [-1, 4800] });
+  const namesake = pki.intermediate(root, { hours: [-1, 4800] });
+  const leaf = pki.leaf(old);
+  for (const [chain, cas, expectedDays] of [
+    [[leaf, old, root], [root], [2]],
+    [[leaf, namesake, old], [root, namesake], [2]],
+    [[leaf, old, renewed], [root], [200]],
+    [[leaf, old], [root, renewed], []],
+    [[pki.leaf(root), root], [], []],
+  ]) {
+    const pair = pairOf(...chain);
+    const ca = Buffer.from(cas.map(({ pem }) => pem).join(""));
+    const server = createServer(pair, (socket) => socket.on("error", () => {}));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    t.after(() => server.close());
+    const url = `https://127.0.0.1:${server.address().port}`;
+    for (const found of [
+      await presentedCertificate("server", url, { tls: { ca }, timeoutMs: 60_000 }),
+      localCertificates({ cert: Buffer.from(pair.cert), ca }),
+    ]) {
+      const days = found
+        .filter(({ role }) => role === "intermediate CA")
+        .map(({ notAfterMs, notBeforeMs }) => Math.floor((notAfterMs - notBeforeMs) / 86_400_000));
+      assert.deepEqual(days, expectedDays);
+    }
+  }
+});
