@@ -287,3 +287,37 @@ test("ContentHash depends only on the content of a service", async (t) => {
   assert.notEqual(await hashWith(81), first);
   assert.equal(await hashWith(80), first);
 });
+
+test("a service without an address moves with its node", async (t) => {
+  const { ok } = await startWithConsul(t);
+  const register = (Address, Service) =>
+    ok("PUT catalog/register", { body: { Node: "n", Address, Service } });
+  await register("10.0.0.1", { ID: "follows", Service: "db", Port: 1 });
+  await register("10.0.0.1", { ID: "stays", Service: "db", Port: 2, Address: "10.0.0.1" });
+  await register("10.0.0.2");
+  assert.deepEqual(addresses(await ok("GET health/service/db")), [
+    "follows 10.0.0.2:1",
+    "stays 10.0.0.1:2",
+  ]);
+});
+
+test("an instance without a node is deregistered by its host and ID", async (t) => {
+  const { etcd, ok } = await startWithConsul(t);
+  await etcd.put("services/db/a", '{"address":"10.0.0.1:1"}');
+  for (const [Node, remaining] of [
+    ["10.0.0.2", 1],
+    ["10.0.0.1", 0],
+  ]) {
+    await ok("PUT catalog/deregister", { body: { Node, ServiceID: "a" } });
+    assert.equal((await ok("GET health/service/db")).json.length, remaining);
+  }
+});
+
+test("a recursive delete whose path ends with an empty segment deletes nothing", async (t) => {
+  const { ok, send } = await startWithConsul(t);
+  await ok("PUT kv/config/a", { body: "1" });
+  assert.equal((await send("DELETE kv/config//?recurse")).status, 400);
+  assert.equal((await ok("GET kv/config//a?raw")).text, "1");
+  await ok("DELETE kv//config/?recurse");
+  assert.equal((await send("GET kv/config/a")).status, 404);
+});

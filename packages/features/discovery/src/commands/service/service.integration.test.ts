@@ -113,3 +113,21 @@ test("mistakes are reported with their cause", async (t) => {
     assert.equal(result.exit, exit, line);
   }
 });
+
+test("watch -w json prints changes of tags, weight, metadata and node", async (t) => {
+  const { succeed, start } = await startCatalogCluster(t, CATALOG);
+  const watch = start("service watch web -w json");
+  let command = "service register web 10.0.0.7:80 --id a";
+  for (const [flag, printed] of [
+    ["", "10.0.0.7"],
+    ["--tag canary", "canary"],
+    ["--weight 77", '"weight": ?77'],
+    ["--meta zone=east", "east"],
+    ["--node host9", "host9"],
+  ]) {
+    command = `${command} ${flag}`.trim();
+    await succeed(command);
+    await until(() => RegExp(printed).test(watch.terminal.stdout));
+  }
+  assert.equal((await watch.stop()).exit, 0);
+});

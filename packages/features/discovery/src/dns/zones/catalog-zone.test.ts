@@ -262,3 +262,18 @@ test("an imported node has its own address and metadata, and an unlisted copy is
   assert.deepEqual(dns.lookUp("n1.node.dc2.consul"), ["A 10.2.0.1"]);
   assert.deepEqual(dns.lookUp("n1.node.dc2.consul TXT"), ["TXT rack=r1"]);
 });
+
+test("a tagged address adds only the IP version that an instance lacks, and no SRV target", () => {
+  const dns = new DnsFixture();
+  const register = (service, address, lan_ipv4, lan_ipv6) => {
+    const taggedAddresses = { lan_ipv4: { Address: lan_ipv4 }, lan_ipv6: { Address: lan_ipv6 } };
+    dns.set(`kvorum/catalog/services/${service}/1/definition`, { address, extra: { taggedAddresses } });
+    dns.set(`services/${service}/1`, { address });
+    return ["A", "AAAA"].map((type) => dns.lookUp(`${service}.service.consul ${type}`));
+  };
+  const both = [["A 10.0.0.7"], ["AAAA fd00::7"]];
+  assert.deepEqual(register("four", "10.0.0.7:80", "10.0.0.9", "fd00::7"), both);
+  assert.deepEqual(register("six", "[fd00::7]:80", "10.0.0.7", "fd00::9"), both);
+  assert.deepEqual(register("wrong", "10.0.0.7:80", "", "10.0.0.9"), [both[0], "NODATA"]);
+  assert.deepEqual(dns.lookUp("four.service.consul SRV"), ["SRV 1 1 80 0a000007.addr.dc1.consul"]);
+});
