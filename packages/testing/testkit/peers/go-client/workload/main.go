@@ -1,9 +1,9 @@
 // Command etcd-go-workload uses Go's clientv3 as an application would, while a test injects faults.
 //
-// Usage: etcd-go-workload ENDPOINT...
+// Usage: etcd-go-workload [-seed N] ENDPOINT...
 //
-// It prints "ready", and then puts and gets keys at a fixed rate until stdin is closed. Other clients
-// keep watches and leases. Finally it prints a JSON report. It must be the cluster's only writer.
+// It prints "ready", and then puts or gets a key at random, at a fixed rate, until stdin is closed. Other
+// clients keep watches and leases. Finally it prints a JSON report. It must be the cluster's only writer.
 package main
 
 import (
@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"math/rand/v2"
 	"os"
 	"strconv"
 	"sync"
@@ -25,7 +26,7 @@ import (
 const (
 	clientsCount    = 12
 	leaseTTLSeconds = 10
-	callInterval    = 40 * time.Millisecond
+	callInterval    = 20 * time.Millisecond
 	callTimeout     = 10 * time.Second
 	prefix          = "load/"
 	lastKey         = prefix + "last"
@@ -41,6 +42,7 @@ type sample struct {
 
 var (
 	ctx     = context.Background()
+	seed    = flag.Uint64("seed", 1, "selects the sequence of puts and gets")
 	mutex   sync.Mutex
 	samples []sample
 )
@@ -91,18 +93,21 @@ func callUntilEOF(client *clientv3.Client) {
 		stop()
 	}()
 	var calls sync.WaitGroup
+	// A fixed alternation could fall into step with the timing of an injected fault.
+	random := rand.New(rand.NewPCG(*seed, 0))
 	for i := 0; running.Err() == nil; i++ {
-		key := prefix + strconv.Itoa(i)
-		for _, op := range []clientv3.Op{clientv3.OpPut(key, now()), clientv3.OpGet(prefix + "first")} {
-			calls.Go(func() {
-				callCtx, cancel := context.WithTimeout(ctx, callTimeout)
-				defer cancel()
-				start := time.Now()
-				_, err := client.Do(callCtx, op)
-				record("call", start, err)
-			})
-			time.Sleep(callInterval / 2)
+		op := clientv3.OpGet(prefix + "first")
+		if random.IntN(2) == 0 {
+			op = clientv3.OpPut(prefix+strconv.Itoa(i), now())
 		}
+		calls.Go(func() {
+			callCtx, cancel := context.WithTimeout(ctx, callTimeout)
+			defer cancel()
+			start := time.Now()
+			_, err := client.Do(callCtx, op)
+			record("call", start, err)
+		})
+		time.Sleep(callInterval)
 	}
 	calls.Wait()
 }
