@@ -15,7 +15,7 @@ test("an entry as a condition compares the stored bytes, however they are format
   const { store } = new SmallEtcd().connect();
   await store.put("k", '{ "a": 1 }');
   const json = store.json();
-  const entry = await json.entry("k");
+  const entry = (await json.entry("k"))!;
   assert.equal((await json.transaction({ if: [entry] })).succeeded, true);
   await store.put("k", '{ "a": 2 }');
   assert.equal((await json.transaction({ if: [entry] })).succeeded, false);

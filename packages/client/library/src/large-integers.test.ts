@@ -3,13 +3,18 @@ import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { testSeeds } from "@kvorum/base/testing";
 import { ValueError } from "./codecs.ts";
+import type { Store } from "./store.ts";
 import { SmallEtcd } from "./testing/small-etcd.ts";
 
 /** Replaces A, B and C with integers that round to the same number. */
-const spell = (text) =>
+const spell = (text: string) =>
   text.replace(/[A-C]/g, (id) => `734003212345678901${id.charCodeAt(0) - 64}`);
 
-const rewrites = {
+// biome-ignore lint/suspicious/noExplicitAny: each case has its own shape
+type Change = (value: any) => unknown;
+type Rewrite = (json: Store<unknown>, change: Change) => Promise<unknown>;
+
+const rewrites: Record<string, Rewrite> = {
   "update()": (json, change) => json.update("k", change),
   "atomically()": (json, change) =>
     json.atomically(async (view) => view.put("k", change(await view.get("k")))),
@@ -18,11 +23,11 @@ const rewrites = {
 };
 
 /** Returns the stored text, or null if the rewrite failed with a ValueError and wrote nothing. */
-async function rewritten(text, change, rewrite = rewrites["update()"], validator = undefined) {
+async function rewritten(text: string, change: Change, rewrite = rewrites["update()"]!) {
   const { store } = new SmallEtcd().connect();
   for (const key of ["k", "source"]) await store.put(key, text);
   try {
-    await rewrite(store.json(validator), change);
+    await rewrite(store.json(), change);
   } catch (error) {
     assert.ok(error instanceof ValueError, String(error));
     assert.equal(await store.get("k"), text);
@@ -46,7 +51,7 @@ for (const [name, rewrite] of Object.entries(rewrites)) {
       ["[A,B,C]", (v) => v.slice(1), null],
       ['{"a":A,"b":B}', (v) => ({ c: v.b }), null],
       ["[[A,1],[B,2]]", ([a, b]) => [[a[0], 2], b], null],
-    ]) {
+    ] satisfies [string, Change, string | null][]) {
       const expected = after && spell(after);
       assert.equal(await rewritten(spell(before), change, rewrite), expected, before);
     }
@@ -54,8 +59,8 @@ for (const [name, rewrite] of Object.entries(rewrites)) {
 }
 
 test("a validated view keeps large integers, and a key's own value takes precedence", async () => {
-  const keep = (value) => value;
-  assert.equal(await rewritten(spell("A"), keep, undefined, Number.isInteger), spell("A"));
+  const validated: Rewrite = (store, change) => store.json(Number.isInteger).update("k", change);
+  assert.equal(await rewritten(spell("A"), (id) => id, validated), spell("A"));
   const { store } = new SmallEtcd().connect();
   await store.put("a", spell("A"));
   await store.put("b", spell("B"));
@@ -77,7 +82,7 @@ test("update() takes the digits from the value that it read after a conflict", a
 });
 
 /** Builds a document whose large integers are strings that start with `#`, so that they stay exact. */
-function randomValue(random, depth, labels) {
+function randomValue(random: SeededRandom, depth: number, labels: { next: number }): unknown {
   const kind = random.below(depth === 0 ? 2 : 5);
   if (kind === 0) return `#${(1n << 62n) + BigInt(random.below(3) * 5000 + random.below(4))}`;
   if (kind === 1) return random.below(3);
@@ -92,8 +97,8 @@ function randomValue(random, depth, labels) {
  * Makes the same edits in the exact and in the rounded document. No edit gives an array element the
  * earlier content of another one, which would be the same as swapping their integers.
  */
-function edit(value, random) {
-  if (typeof value !== "object") return value;
+function edit(value: unknown, random: SeededRandom): unknown {
+  if (typeof value !== "object" || value === null) return value;
   const isEdited = random.chance(1, 4);
   if (!Array.isArray(value)) {
     const fields = Object.entries(value).map(([name, field]) => [name, edit(field, random)]);
@@ -107,12 +112,12 @@ function edit(value, random) {
 for (const seed of testSeeds("1-3")) {
   test(`a rewrite changes no integer that it left in place, or fails (seed ${seed})`, async () => {
     const random = new SeededRandom(seed);
-    const textOf = (exact) => JSON.stringify(exact).replace(/"#(\d+)"/g, "$1");
+    const textOf = (exact: unknown) => JSON.stringify(exact).replace(/"#(\d+)"/g, "$1");
     let successes = 0;
     for (let round = 0; round < 300; round++) {
       const exact = randomValue(random, 3, { next: 0 });
       const editSeed = random.below(1 << 30);
-      const change = (value) => edit(value, new SeededRandom(editSeed));
+      const change: Change = (value) => edit(value, new SeededRandom(editSeed));
       const stored = await rewritten(textOf(exact), change);
       if (stored === null) continue;
       assert.equal(stored, textOf(change(exact)), textOf(exact));

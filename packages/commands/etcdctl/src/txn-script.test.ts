@@ -184,7 +184,7 @@ test("a missing closing quote is an error, even if a later statement has quotes"
 
 test("a Unicode space is part of a word, except at the end of a line", async () => {
   const { request } = await read("\nput a x\u3000'y\nput b x\ufeff\u3000\n\n\n");
-  const values = request.success.map(({ requestPut }) => requestPut.value);
+  const values = request.success!.map(({ requestPut }) => requestPut!.value);
   assert.deepEqual(values, [bytes("x\u3000'y"), bytes("x\ufeff")]);
 });
 

@@ -352,5 +352,5 @@ test("all slow links get the heartbeat interval that the slowest one needs", () 
 
 test("the space check is not ok if the alarms could not be read", () => {
   const { checks } = diagnosis({ cluster: { alarms: null } });
-  assert.notEqual(checks.find(({ id }) => id === "space").status, "ok");
+  assert.notEqual(checks.find(({ id }) => id === "space")!.status, "ok");
 });

@@ -250,7 +250,8 @@ test("a transaction cannot make the member buffer an unbounded response", async 
 test("a range is not deleted if a safeguard is in the body or a header", async (t) => {
   const { api, etcd } = await startWithApi(t);
   await etcd.put("app/a", "1");
-  const remove = async (options) => (await api.send("DELETE /range?prefix=app/", options)).status;
+  const remove = async (options: object) =>
+    (await api.send("DELETE /range?prefix=app/", options)).status;
   for (const body of ["dryRun=true", '{"unchangedSince":1}'])
     assert.equal(await remove({ body }), 400);
   assert.equal(await remove({ headers: { "If-Match": '"2"' } }), 400);

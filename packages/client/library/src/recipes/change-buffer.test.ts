@@ -3,7 +3,13 @@ import { test } from "node:test";
 import { MAX_WAITING_CHANGES } from "../limits.ts";
 import { ChangeBuffer } from "./change-buffer.ts";
 
-async function drain(buffer) {
+interface Change {
+  key: string;
+  previous: unknown;
+  value?: number;
+}
+
+async function drain(buffer: ChangeBuffer<Change>) {
   buffer.end();
   const changes = [];
   for await (const change of buffer.read()) changes.push(change);
@@ -11,7 +17,7 @@ async function drain(buffer) {
 }
 
 test("the work of merging grows linearly with the number of distinct keys", async () => {
-  const buffer = new ChangeBuffer(undefined);
+  const buffer = new ChangeBuffer<Change>(undefined);
   const keys = Array.from({ length: 3 * MAX_WAITING_CHANGES }, (_, i) => `${i}`);
   let keyReads = 0;
   for (const key of keys) {
@@ -31,7 +37,7 @@ test("the work of merging grows linearly with the number of distinct keys", asyn
 });
 
 test("after a reader has caught up, changes of one key are merged at the usual limit", async () => {
-  const buffer = new ChangeBuffer(undefined);
+  const buffer = new ChangeBuffer<Change>(undefined);
   const reader = buffer.read();
   for (let i = 0; i <= MAX_WAITING_CHANGES; i++) buffer.add({ key: `${i}`, previous: null });
   for (let i = 0; i <= MAX_WAITING_CHANGES; i++) await reader.next();
@@ -43,7 +49,7 @@ test("after a reader has caught up, changes of one key are merged at the usual l
 });
 
 test("a merge keeps the order of the changes that a reader has not received", async () => {
-  const buffer = new ChangeBuffer(undefined);
+  const buffer = new ChangeBuffer<Change>(undefined);
   for (const key of ["a", "b", "c"]) buffer.add({ key, previous: key });
   await buffer.read().next();
   for (let i = 1; i < MAX_WAITING_CHANGES; i++) buffer.add({ key: "b", previous: i });

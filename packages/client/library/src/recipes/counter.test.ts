@@ -34,7 +34,7 @@ test("Counter.add() stores the exact sum of integers, or fails and stores nothin
       [String(2 ** 60), 2 ** 60, String(2n ** 61n)],
       ["1", 0.5, "1.5"],
       ["1e308", 1e308, TypeError],
-    ]) {
+    ] as const) {
       const { store } = new SmallEtcd().connect();
       await store.put("n", before);
       const added = new Counter(store, "n", options).add(amount);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToText } from "@kvorum/base";
-import { etcdserverpb as pb } from "@kvorum/proto";
+import { mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { runWords } from "../testing/run-words.ts";
 import { ScriptedMember } from "../testing/scripted-member.ts";
 import { destinationPrefix, transactionsOf } from "./make-mirror.ts";
@@ -35,8 +35,10 @@ test("an unreachable destination is reported at startup", async () => {
 });
 
 test("a revision is mirrored in one transaction, unless it exceeds a limit other than 0", () => {
-  const events = [2, 2, 2, 3].map((modRevision) => ({ kv: { modRevision } }));
-  const sizes = (maxOps) => transactionsOf(events, maxOps).map(({ length }) => length);
+  const events = [2, 2, 2, 3].map((modRevision) =>
+    mvccpb.decodeEvent(mvccpb.encodeEvent({ kv: { modRevision } })),
+  );
+  const sizes = (maxOps: number) => transactionsOf(events, maxOps).map(({ length }) => length);
   assert.deepEqual([0, 1, 2, 3].map(sizes), [
     [3, 1],
     [1, 1, 1, 1],

@@ -55,14 +55,18 @@ test("ls mentions kvorum ls on a terminal if it finds nothing", async (t) => {
 });
 
 test("set collapses repeated slashes, and sends bytes that are not UTF-8 unchanged", async (t) => {
-  const requests = [];
+  const requests: string[] = [];
   const server = createServer(async (request, response) => {
     requests.push(`${request.url} ${Buffer.concat(await request.toArray())}`);
     response.end(JSON.stringify({ action: "set", node: { key: "/k", value: "v" } }));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close().closeAllConnections());
-  const flags = ["--no-sync", "--endpoints", `http://127.0.0.1:${server.address().port}`];
+  const flags = [
+    "--no-sync",
+    "--endpoints",
+    `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+  ];
   const input = Buffer.from("\xff a+\xc3\xa9", "latin1");
   for (const args of [
     ["/app//k \udcfd", "--swap-with-value", "\udcfe"],

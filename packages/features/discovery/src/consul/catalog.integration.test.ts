@@ -290,7 +290,7 @@ test("ContentHash depends only on the content of a service", async (t) => {
 
 test("a service without an address moves with its node", async (t) => {
   const { ok } = await startWithConsul(t);
-  const register = (Address, Service) =>
+  const register = (Address: string, Service?: object) =>
     ok("PUT catalog/register", { body: { Node: "n", Address, Service } });
   await register("10.0.0.1", { ID: "follows", Service: "db", Port: 1 });
   await register("10.0.0.1", { ID: "stays", Service: "db", Port: 2, Address: "10.0.0.1" });

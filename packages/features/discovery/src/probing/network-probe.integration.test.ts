@@ -170,6 +170,6 @@ test("an HTTP probe sends the length of its body with every method", async (t) =
   const target = await startTarget(t);
   for (const method of ["GET", "OPTIONS", "POST"]) {
     await probe(target.address, { type: "http", url: "/", method, body: "é" });
-    assert.equal(target.requests.at(-1).headers["content-length"], "2", method);
+    assert.equal(target.requests.at(-1)!.headers["content-length"], "2", method);
   }
 });

@@ -4,8 +4,8 @@ import * as pb from "@kvorum/proto/etcdserverpb";
 import { gatewayMethods } from "@kvorum/server-core/extension";
 import { encodeRpcBody } from "./rpc-body.ts";
 
-const encode = (method, text) =>
-  encodeRpcBody(gatewayMethods.get(`/v3/${method}`).request, Buffer.from(text));
+const encode = (method: string, text: string) =>
+  encodeRpcBody(gatewayMethods.get(`/v3/${method}`)!.request, Buffer.from(text));
 
 test("a misspelling that would change the request is rejected", () => {
   for (const [method, text, error] of [
@@ -19,7 +19,7 @@ test("a misspelling that would change the request is rejected", () => {
     ["maintenance/alarm", '{"action":"DISARM"}', /action must be one of/],
     ["maintenance/alarm", "[]", /unexpected token/],
     ["maintenance/alarm", "{", /not valid JSON/],
-  ])
+  ] as const)
     assert.throws(() => encode(method, text), error, text);
 });
 
@@ -31,7 +31,7 @@ test("a field whose loss changes nothing is ignored", () => {
     ["auth/role/add", '\ufeff{"name":"a","Name":"a","note":"n"}', '{"name":"a"}'],
     ["cluster/member/add", '{"is_learner":false}', ""],
     ["auth/role/grant", '{"perm":{"permType":"read"}}', '{"perm":{"permType":"READ"}}'],
-  ])
+  ] as const)
     assert.deepEqual(encode(method, text), encode(method, clean), text);
 });
 

@@ -68,7 +68,7 @@ test("check reports an expiring intermediate CA, unless one of the files has its
   using space = new Workspace();
   space.nowMs = Date.now();
   const pki = new Pki("of the check");
-  const hours = [-1, 4800];
+  const hours = [-1, 4800] as const;
   const root = pki.root({ hours });
   const old = pki.intermediate(root, { hours: [-1, 48] });
   const renewed = pki.intermediate(root, { keys: old.keys, hours });
@@ -78,7 +78,7 @@ test("check reports an expiring intermediate CA, unless one of the files has its
     [[old], [root], true],
     [[old, renewed], [root], false],
     [[old], [root, renewed], false],
-  ]) {
+  ] as const) {
     const { cert, key } = pairOf(leaf, ...intermediates);
     const ca = cas.map(({ pem }) => pem).join("");
     const flags = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`];

@@ -6,6 +6,7 @@ import {
   keepsWiderAccess,
   kindOf,
   type Span,
+  type StoredPermission,
   spanOfKey,
   spanOfPrefix,
   spanOfRange,
@@ -41,8 +42,9 @@ test("adjacent permissions cover a span together, and a gap leaves it partly cov
 
 test("a narrower permission replaces a wider one only if that is the first at its key", () => {
   const [key, prefix] = [{ key: "a" }, { key: "a", range_end: "b" }];
-  const keeps = (stored, permType) => keepsWiderAccess(stored, { ...prefix, permType });
-  const wide = { ...prefix, permType: "READWRITE" };
+  const keeps = (stored: StoredPermission[], permType: "READ" | "WRITE" | "READWRITE") =>
+    keepsWiderAccess(stored, { ...prefix, permType });
+  const wide = { ...prefix, permType: "READWRITE" } as const;
   assert.equal(keeps([key, wide], "READ"), true);
   assert.equal(keeps([key, prefix], "WRITE"), true);
   assert.equal(keeps([key, prefix], "READ"), false);

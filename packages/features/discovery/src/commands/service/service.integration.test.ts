@@ -124,7 +124,7 @@ test("watch -w json prints changes of tags, weight, metadata and node", async (t
     ["--weight 77", '"weight": ?77'],
     ["--meta zone=east", "east"],
     ["--node host9", "host9"],
-  ]) {
+  ] as const) {
     command = `${command} ${flag}`.trim();
     await succeed(command);
     await until(() => RegExp(printed).test(watch.terminal.stdout));

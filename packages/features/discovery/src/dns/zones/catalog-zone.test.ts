@@ -265,9 +265,12 @@ test("an imported node has its own address and metadata, and an unlisted copy is
 
 test("a tagged address adds only the IP version that an instance lacks, and no SRV target", () => {
   const dns = new DnsFixture();
-  const register = (service, address, lan_ipv4, lan_ipv6) => {
-    const taggedAddresses = { lan_ipv4: { Address: lan_ipv4 }, lan_ipv6: { Address: lan_ipv6 } };
-    dns.set(`kvorum/catalog/services/${service}/1/definition`, { address, extra: { taggedAddresses } });
+  const register = (service: string, address: string, v4: string, v6: string) => {
+    const taggedAddresses = { lan_ipv4: { Address: v4 }, lan_ipv6: { Address: v6 } };
+    dns.set(`kvorum/catalog/services/${service}/1/definition`, {
+      address,
+      extra: { taggedAddresses },
+    });
     dns.set(`services/${service}/1`, { address });
     return ["A", "AAAA"].map((type) => dns.lookUp(`${service}.service.consul ${type}`));
   };

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { createServer } from "node:tls";
 import { Pki, pairOf } from "@kvorum/net/testing";
@@ -18,13 +19,13 @@ test("the intermediate CA that issued a certificate is examined, unless it has b
     [[leaf, old, renewed], [root], [200]],
     [[leaf, old], [root, renewed], []],
     [[pki.leaf(root), root], [], []],
-  ]) {
-    const pair = pairOf(...chain);
+  ] as const) {
+    const pair = pairOf(chain[0], ...chain.slice(1));
     const ca = Buffer.from(cas.map(({ pem }) => pem).join(""));
     const server = createServer(pair, (socket) => socket.on("error", () => {}));
     await once(server.listen(0, "127.0.0.1"), "listening");
     t.after(() => server.close());
-    const url = `https://127.0.0.1:${server.address().port}`;
+    const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
     for (const found of [
       await presentedCertificate("server", url, { tls: { ca }, timeoutMs: 60_000 }),
       localCertificates({ cert: Buffer.from(pair.cert), ca }),

@@ -39,7 +39,7 @@ test("a restore makes a key permanent again, even if its value is unchanged", ()
   const past = [entry("same", "1"), entry("changed", "1")];
   const now = byKey([entry("same", "1", "new"), entry("changed", "2", "new")]);
   assert.deepEqual(
-    restoreSteps(past, now).map(([change]) => change.after),
+    restoreSteps(past, now).map(([change]) => change!.after),
     Array(2).fill({ value: "1", lease: null }),
   );
 });

@@ -11,8 +11,9 @@ test("edits merge only if they do not touch", () => {
 });
 
 test("an edit is not applied to another section with equal lines", () => {
-  const section = (name, replicas) => `${name}:\n  a: 1\n  replicas: ${replicas}\n  b: 2\n`;
-  const text = (staging, production = 3) =>
+  const section = (name: string, replicas: number) =>
+    `${name}:\n  a: 1\n  replicas: ${replicas}\n  b: 2\n`;
+  const text = (staging: number, production = 3) =>
     section("staging", staging) + section("production", production);
   assert.equal(merge(text(3), text(0), text(5)), null);
   assert.equal(merge(text(3), text(0), section("production", 3)), null);
@@ -30,7 +31,7 @@ test("a merge contains each side's edits at their own positions", () => {
   });
   let merges = 0;
   const property = fc.property(fc.array(line, { maxLength: 14, size: "max" }), (lines) => {
-    const editedBy = (...sides) =>
+    const editedBy = (...sides: string[]) =>
       lines
         .map(({ text, side, isInsertion }, i) => {
           if (!sides.includes(side)) return `${text}\n`;
