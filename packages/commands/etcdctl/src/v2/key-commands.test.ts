@@ -67,7 +67,7 @@ test("set collapses repeated slashes, and sends bytes that are not UTF-8 unchang
     "--endpoints",
     `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
   ];
-  const input = Buffer.from("\xff a+\xc3\xa9", "latin1");
+  const input = "\udcff a+é";
   for (const args of [
     ["/app//k \udcfd", "--swap-with-value", "\udcfe"],
     ["/dir//", "\udcff"],
