@@ -350,7 +350,7 @@ test("all slow links get the heartbeat interval that the slowest one needs", () 
   );
 });
 
-test("the space check is not ok if the alarms could not be read", () => {
+test("the space check says if the alarms could not be read", () => {
   const { checks } = diagnosis({ cluster: { alarms: null } });
-  assert.notEqual(checks.find(({ id }) => id === "space")!.status, "ok");
+  assert.deepEqual(checks.find(({ id }) => id === "space")!.skipped, ["alarms are not available"]);
 });

@@ -252,10 +252,12 @@ test("a range is not deleted if a safeguard is in the body or a header", async (
   await etcd.put("app/a", "1");
   const remove = async (options: object) =>
     (await api.send("DELETE /range?prefix=app/", options)).status;
+  // Without this header, Node.js does not frame the body of a DELETE request.
+  const headers = { "Transfer-Encoding": "chunked" };
   for (const body of ["dryRun=true", '{"unchangedSince":1}'])
-    assert.equal(await remove({ body }), 400);
+    assert.equal(await remove({ body, headers }), 400);
   assert.equal(await remove({ headers: { "If-Match": '"2"' } }), 400);
   assert.equal(await etcd.get("app/a"), "1");
-  assert.equal(await remove({ body: '{"reason":"cleanup"}' }), 200);
+  assert.equal(await remove({ body: '{"reason":"cleanup"}', headers }), 200);
   assert.equal(await etcd.get("app/a"), null);
 });

@@ -67,12 +67,13 @@ test("set collapses repeated slashes, and sends bytes that are not UTF-8 unchang
     "--endpoints",
     `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
   ];
-  const input = "\udcff a+é";
+  const readInput = () => Buffer.from("\xff a+\xc3\xa9", "latin1");
+  const terminal = Object.assign(new ScriptedTerminal(), { readInput });
   for (const args of [
     ["/app//k \udcfd", "--swap-with-value", "\udcfe"],
     ["/dir//", "\udcff"],
   ])
-    assert.equal(await runV2([...flags, "set", ...args], new ScriptedTerminal({ input })), 0);
+    assert.equal(await runV2([...flags, "set", ...args], terminal), 0);
   assert.deepEqual(requests, [
     "/v2/keys/app/k%20%FD?prevValue=%FE value=%FF+a%2B%C3%A9",
     "/v2/keys/dir/ value=%FF",
