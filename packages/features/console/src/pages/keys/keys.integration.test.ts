@@ -319,7 +319,7 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
   });
 
   test("a key whose lease has ended is skipped by a restore, and an edit warns about it", async (t) => {
-    const { id } = await fixture.api<{ id: string }>("POST", "leases?ttl=600");
+    const { lease: id } = await fixture.api<{ lease: string }>("POST", "leases?ttl=600");
     const { revision } = await fixture.api<Entry>("PUT", `keys/ended/a?lease=${id}`, "leased");
     const page = await fixture.open(t, "keys?key=ended/a");
     await button(page, "Edit").click();
