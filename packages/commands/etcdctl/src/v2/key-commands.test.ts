@@ -56,9 +56,15 @@ test("ls mentions kvorum ls on a terminal if it finds nothing", async (t) => {
 
 test("set collapses repeated slashes, and sends bytes that are not UTF-8 unchanged", async (t) => {
   const requests: string[] = [];
-  const server = createServer(async (request, response) => {
-    requests.push(`${request.url} ${Buffer.concat(await request.toArray())}`);
-    response.end(JSON.stringify({ action: "set", node: { key: "/k", value: "v" } }));
+  const server = createServer((request, response) => {
+    let body = "";
+    request.on("data", (chunk) => {
+      body += chunk;
+    });
+    request.on("end", () => {
+      requests.push(`${request.url} ${body}`);
+      response.end(JSON.stringify({ action: "set", node: { key: "/k", value: "v" } }));
+    });
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close().closeAllConnections());
