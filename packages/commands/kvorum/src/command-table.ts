@@ -1,6 +1,6 @@
 /** The subcommands of `kvorum`. Each `command.ts` is loaded at startup and imports no implementation. */
 
-import { backupCommand } from "@kvorum/backup/commands";
+import { backupCommand, rejoinCommand } from "@kvorum/backup/commands";
 import { badArguments, type Command } from "@kvorum/command-kit";
 import { agentCommand, nodeCommand, serviceCommand } from "@kvorum/discovery/commands";
 import { doctorCommand, usageCommand } from "@kvorum/doctor/commands";
@@ -34,7 +34,7 @@ const sections: Record<string, readonly Command[]> = {
     initCommand,
     launched("etcd", "Runs a member"),
     certCommand,
-    memberCommand,
+    { ...memberCommand, subcommands: [...memberCommand.subcommands!, rejoinCommand] },
     doctorCommand,
     topCommand,
     launched("test-server", "Runs members in memory, for tests"),

@@ -185,7 +185,9 @@ export class Member {
     // If the version check rejects startup, it has already reported the fatal error.
     if (!duties.version.admitsStart()) return this.#started;
     const known = this.store.members.list;
-    links.connect(known.length > 0 ? known : (this.#bootstrap?.members ?? []));
+    if (known.length > 0) links.connect(known);
+    // After `kvorum member rejoin`, the flags still produce the IDs from before the restore.
+    else if (this.#bootstrap?.memberId === this.id) links.connect(this.#bootstrap.members);
     if (this.store.members.isRemoved(this.id)) selfRemoval.leave(0);
     // Apply committed entries first: raft does not campaign while conf changes are unapplied.
     loop.run(() => {});

@@ -4,6 +4,8 @@ import type { PeerServices } from "@kvorum/peer";
 import { RequestError } from "@kvorum/proto";
 import type { Member } from "./member.ts";
 
+const OLDEST_VERSION = "3.0.0";
+
 /** @param checkPromotion - rejects unless the owner of the token may promote learners */
 export function peerServices(
   member: Member,
@@ -21,7 +23,10 @@ export function peerServices(
     members: () => membership.list(),
     versions: () => {
       const { server, cluster, storage } = member.versions;
-      return { server, cluster, storage: storage === "" ? null : storage };
+      // A restored member has no cluster version until it has a quorum, which may require the other
+      // members to join first. They accept only a decided version, and must be able to read the data.
+      const dataVersion = member.disk.snapshot.index === 0 ? null : storage || OLDEST_VERSION;
+      return { server, cluster: cluster ?? dataVersion, storage: storage === "" ? null : storage };
     },
     isDowngradeEnabled: async () => {
       await caughtUp();

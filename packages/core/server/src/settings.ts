@@ -1,5 +1,6 @@
 /** `@kvorum/server-core/settings`: reads and verifies a member's settings without starting it. */
 
+export { peerRouter, peerSourceAddress } from "./cluster/peer-addresses.ts";
 export { parseArguments } from "./config/command-line.ts";
 export { parseConfigFile, readConfigText } from "./config/config-file.ts";
 export { ConfigFileError } from "./config/config-file-error.ts";
@@ -7,8 +8,9 @@ export { adjustAdvertised } from "./config/default-host.ts";
 export { SettingsDraft } from "./config/draft.ts";
 export { applyEnvironment } from "./config/environment.ts";
 export { type ServerConfig, type TlsFiles, toServerConfig } from "./config/server-config.ts";
-export { isSecureUrl, type ServerUrl } from "./config/server-url.ts";
+export { isSecureUrl, parseServerUrl, type ServerUrl } from "./config/server-url.ts";
 export { listenersRejection } from "./config/start-checks.ts";
 export { checkAllowedNames, checkRevocation, IdentityRejected } from "./tls/client-identity.ts";
-export { createTls, TlsRejected } from "./tls/create-tls.ts";
+export { createTls, TlsRejected, toProtocol } from "./tls/create-tls.ts";
+export { peerDialing } from "./tls/peer-dialing.ts";
 export { RevocationList } from "./tls/revocation-list.ts";

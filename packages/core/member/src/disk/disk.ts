@@ -146,6 +146,7 @@ export async function openDisk(
       file: directory.snapDirectory,
       isForced: settings.forceNewCluster,
     });
+    if (settings.forceNewCluster) checkHasData(bridged, store, directory);
     const kept = settings.forceNewCluster ? forced(bridged, store, logger) : bridged;
     const log = memoryLog(kept, store, trimmedIndex);
     checkAgainstLog(store, bridged.snapshot.index, directory.snapDirectory);
@@ -291,6 +292,24 @@ function bootstrapAgain(
       `bootstrap member ${memberIdText(bootstrap.memberId)}, per the flags, on an empty WAL ` +
       `that was created for member ${memberIdText(memberId)}:`,
     path: directory.walDirectory,
+  });
+}
+
+/**
+ * Rejects a member that is waiting for its first data from a leader, and so has only a hard state.
+ * An interrupted bootstrap passes, because it writes its entries before its hard state.
+ */
+function checkHasData(opened: OpenedLog, store: Store, directory: DataDirectory): void {
+  const { hardState, entries, snapshot } = opened;
+  const hasData = entries.length > 0 || snapshot.index > 0 || store.appliedIndex > 0;
+  if (hardState === null || hasData) return;
+  throw new StorageError("unusable", {
+    action: "force a new cluster from",
+    path: directory.path,
+    cause: new Error(
+      "this member has not received its cluster's data yet. Use --force-new-cluster on a member " +
+        "that has the data, or restore a backup. To create an empty cluster, use empty data and WAL directories",
+    ),
   });
 }
 

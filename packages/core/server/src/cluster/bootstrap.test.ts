@@ -453,3 +453,48 @@ test("an in-memory member joins only as a new learner that all voters confirm", 
   partitioned.requests.responses.delete("http://127.0.0.1:3");
   assert.match(await rejectionOf(partitioned, config), /all voters are reachable, and 1e is not/);
 });
+
+test("decideBootstrap() does not bootstrap an empty cluster next to a restored one", async () => {
+  const { clusterId, members, memberId } = newBootstrap(initial);
+  const [restoredId, unrelatedId] = [clusterId ^ 1n, clusterId ^ (1n << 32n)];
+  const other = fakeMember({ ID: 2n, name: "b", peerURLs: ["http://127.0.0.1:2"] });
+  const unstarted = fakeMember({ ID: 1n, name: "a", peerURLs: ["http://127.0.0.1:1"] });
+  const started = { ...unstarted, clientURLs: ["http://127.0.0.1:9"] };
+  const newToken = newBootstrap({ ...initial, initialClusterToken: "x" });
+  const listOf = (list: typeof members) =>
+    list.map(({ id, name, peerUrls }) => fakeMember({ ID: id, name, peerURLs: [...peerUrls] }));
+  const cases: [PeerMembership, RegExp | null][] = [
+    [{ clusterId: restoredId, members: [unstarted, other] }, /rejoin .* --peer http:\S+:3'/],
+    [{ clusterId: unrelatedId, members: [unstarted, other] }, /rejoin/],
+    [{ clusterId: restoredId, members: [started, other] }, /member 1 has already been boot/],
+    [{ clusterId: restoredId, members: [other] }, /restored copy.*new --initial-cluster-token/],
+    [{ clusterId: restoredId, members: [] }, /restored copy/],
+    [{ clusterId: unrelatedId, members: [started, other] }, null],
+    [{ clusterId: unrelatedId, members: [{ ...unstarted, name: "" }, other] }, null],
+    [{ clusterId: unrelatedId, members: [{ ...other, name: "a" }] }, null],
+    [{ clusterId: newToken.clusterId, members: listOf(newToken.members) }, null],
+    [{ clusterId: restoredId, members: [{ ...unstarted, ID: memberId }, other] }, null],
+    [{ clusterId, members: [] }, null],
+  ];
+  for (const [i, [membership, rejection]] of cases.entries()) {
+    const { requests, decide, lines } = createFixture();
+    requests.responses.set("http://127.0.0.1:3", { members: () => membership });
+    assert.equal((await decide(initial)) === null, rejection !== null, `case ${i}`);
+    assert.match(lines.join(), rejection ?? /^$/);
+  }
+});
+
+test("a joining member skips a peer that lists no members", async () => {
+  const { requests, decide, lines } = createFixture();
+  requests.responses.set("http://127.0.0.1:2", { members: () => ({ clusterId: 7n, members: [] }) });
+  assert.equal(await decide(joiner), null);
+  assert.match(lines.join(), /failed to get raft cluster member\(s\)/);
+  const members = [1, 2, 3].map((i) =>
+    fakeMember({ ID: BigInt(i), peerURLs: [`http://127.0.0.1:${i}`] }),
+  );
+  requests.responses.set("http://127.0.0.1:3", {
+    members: () => ({ clusterId: 7n, members }),
+    versions: () => ({ server: "3.7.0", cluster: "3.0.0", storage: null }),
+  });
+  assert.equal((await decide(joiner))?.memberId, 1n);
+});

@@ -170,8 +170,60 @@ async function foundNew(
   if (config.inMemory === true) return bootstrapInMemory(config);
   const bootstrap = newBootstrap(config);
   const others = otherUrls(parseInitialCluster(config.initialCluster), config.name);
-  const isStarted = await hasBeenStarted(bootstrap.memberId, others, ports.requests);
-  return isStarted ? startedRejection(bootstrap.memberId) : bootstrap;
+  for (const url of others) {
+    const found = await probeMembership(url, ports.requests);
+    const rejection = found && foundingRejection(bootstrap, found, url);
+    if (rejection !== null) return rejection;
+  }
+  return bootstrap;
+}
+
+/**
+ * Returns the reason why this member must not bootstrap, given the membership that the peer at
+ * `url` reports, or null if there is none.
+ *
+ * `kvorum backup restore` gives the members IDs that their flags do not produce. Empty members with
+ * the same flags could otherwise form a second, empty cluster next to the restored one.
+ */
+function foundingRejection(
+  bootstrap: Bootstrap,
+  found: PeerMembership,
+  url: string,
+): string | null {
+  const local = bootstrap.members.find(({ id }) => id === bootstrap.memberId)!;
+  const byId = found.members.find(({ ID }) => ID === local.id);
+  if (byId !== undefined) return byId.clientURLs.length > 0 ? startedRejection(local.id) : null;
+  if (found.clusterId === bootstrap.clusterId) return null;
+  const byName = found.members.find(
+    ({ name, peerURLs }) =>
+      name === local.name && peerURLs.toSorted(compareText).join() === local.peerUrls.join(),
+  );
+  if (byName?.clientURLs.length === 0) {
+    const ids = found.members.map(({ ID }) => ID);
+    // The peer is an initial member with another token.
+    if (found.clusterId === deriveClusterId(ids, sha1)) return null;
+    return (
+      `the member at ${url} was restored from a backup, but this member has no data; ` +
+      `run 'kvorum member rejoin --config-file FILE --peer ${url}' to copy the restored data, ` +
+      "or stop that member to create an empty cluster"
+    );
+  }
+  // A restore keeps the upper 32 bits of the cluster ID, and a new token does not.
+  if (found.clusterId >> 32n !== bootstrap.clusterId >> 32n) return null;
+  if (byName !== undefined) return startedRejection(byName.ID);
+  return (
+    `the member at ${url} belongs to a restored copy of this cluster, and does not list this member; ` +
+    "join that cluster, or pass a new --initial-cluster-token to create an empty one"
+  );
+}
+
+function probeMembership(
+  url: string,
+  requests: BootstrapPorts["requests"],
+): Promise<PeerMembership | null> {
+  return queryMembership([url], FOUNDED_TIMEOUT_MS, requests, () => {
+    // New members rarely start simultaneously, so a failed request is normal.
+  });
 }
 
 /**
@@ -188,9 +240,7 @@ async function hasBeenStarted(
   requests: BootstrapPorts["requests"],
 ): Promise<boolean> {
   for (const url of urls) {
-    const found = await queryMembership([url], FOUNDED_TIMEOUT_MS, requests, () => {
-      // New members rarely start simultaneously, so a failed request is normal.
-    });
+    const found = await probeMembership(url, requests);
     const known = found?.members.find(({ ID }) => ID === memberId);
     if (known !== undefined && known.clientURLs.length > 0) return true;
   }
@@ -320,22 +370,28 @@ function textsOf(urls: readonly ServerUrl[]): readonly string[] {
   return urls.map(({ text }) => text);
 }
 
-/** Returns the membership from the first URL that responds, or null if none does. */
+/**
+ * Returns the membership from the first URL that lists members. A member that is still waiting for
+ * its data lists none, so an empty list is returned only if no URL has more. Returns null if no URL
+ * responds.
+ */
 async function queryMembership(
   urls: readonly string[],
   timeoutMs: number,
   requests: BootstrapPorts["requests"],
   failed: (url: string, error: string) => void,
 ): Promise<PeerMembership | null> {
+  let found: PeerMembership | null = null;
   for (const url of urls) {
     try {
-      return await requests.members([url], { timeoutMs });
+      found = await requests.members([url], { timeoutMs });
+      if (found.members.length > 0) break;
     } catch (error) {
       if (!(error instanceof PeerRequestError)) throw error;
       failed(url, error.message);
     }
   }
-  return null;
+  return found;
 }
 
 /**

@@ -220,7 +220,8 @@ const versions = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const satisfies
 };
 
 /** @throws TlsRejected if only TLS 1.2 is allowed and none of its cipher suites is available */
-function toProtocol(config: TlsConfig, logger: Logger): TlsProtocol {
+/** Returns the configured TLS versions and cipher suites. @throws TlsRejected */
+export function toProtocol(config: TlsConfig, logger: Pick<Logger, "warn">): TlsProtocol {
   const { ciphers, missing, isTls13Only } = chooseCipherSuites(config.cipherSuites);
   for (const suite of missing) {
     logger.warn("ignoring a cipher suite that is not available in this build", {

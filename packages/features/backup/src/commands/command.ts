@@ -14,6 +14,29 @@ const pointFlags: readonly FlagSpec[] = [
 
 const POINT_NOTE = "Without --revision, --index or --time, the newest archived state is used.";
 
+const configFileFlag = text(
+  "config-file",
+  "the member's configuration file, ETCD_* file or Pod manifest, for its name, peer URLs and directories",
+);
+
+/** A subcommand of `kvorum member`. */
+export const rejoinCommand: Command = {
+  name: "rejoin",
+  summary: "Prepares a stopped member to copy the data of a restored one",
+  notes:
+    "Run it after 'kvorum backup restore' on another host, once that member is running. It moves the old data aside.\n" +
+    "It connects with the peer certificates of --config-file. Explicit flags override the file.\n" +
+    "Do not use it for a member that has lost its disk since the restore; replace that member.",
+  flags: [
+    configFileFlag,
+    text("peer", "the peer URL of the restored member"),
+    ...restoreFlags.filter(({ name }) =>
+      ["name", "data-dir", "wal-dir", "initial-advertise-peer-urls"].includes(name),
+    ),
+  ],
+  load: async () => (await import("./rejoin/run.ts")).run,
+};
+
 export const backupCommand: Command = {
   name: "backup",
   summary: "Inspects, verifies and restores continuous backups",
@@ -65,10 +88,7 @@ export const backupCommand: Command = {
         "With --config-file, the members are the voters of the source's newest state. Explicit flags win.",
       flags: [
         ...pointFlags,
-        text(
-          "config-file",
-          "the member's configuration file, ETCD_* file or Pod manifest, for its name, peer URLs and directories",
-        ),
+        configFileFlag,
         bool("replace", "move existing data aside once the new data is complete"),
         ...restoreFlags.filter(({ name }) => name !== "skip-hash-check"),
         bool(

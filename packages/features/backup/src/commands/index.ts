@@ -1,1 +1,1 @@
-export { backupCommand } from "./command.ts";
+export { backupCommand, rejoinCommand } from "./command.ts";

@@ -9,6 +9,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import { manual } from "../virtual-machine/manual.ts";
 
 const isRoot = process.getuid?.() === 0 ? false : "needs root: a network of its own";
 const commands = join(repositoryRoot, "bin");
@@ -223,6 +224,52 @@ test("the backup manual's commands restore the data", { skip }, () => {
     etcdctl get greeting`);
   assert.match(printed, /Wrote 1 keys?\.\n.*Restored index .*\ngreeting\nhello\n.*: ok /s);
   assert.match(printed, /greeting\nhello\n$/);
+});
+
+test("the backup manual's steps restore a cluster from kvorum init on one host", { skip }, () => {
+  /** Returns a step as it runs on the host of member `name`. */
+  const step = (text: string, name: string) =>
+    manual(text, "operate/backup.md")
+      .replaceAll("sudo /usr/local/bin/", "")
+      .replace("/etc/etcd/", `cluster/${name}/`)
+      .replace("file:///var/backups/etcd", `file://$PWD/backups-${name}`)
+      .replace("https://10.0.1.10:2380", "$peer")
+      .replace("sudo systemctl stop etcd", `stop ${name}`)
+      .replace("sudo systemctl start --no-block etcd", `start ${name}`)
+      .trim();
+  const printed = runScript(`
+    ip link set lo up
+    kvorum init --local a b c
+    declare -A pids
+    start() { etcd --config-file cluster/$1/etcd.conf.yml 2>> $1.log & pids[$1]=$!; }
+    stop() { kill \${pids[$1]}; wait \${pids[$1]} || true; }
+    retry() { for _ in {1..60}; do "$@" && return; sleep 0.5; done; return 1; }
+    for name in a b c; do
+      echo "backup-url: file://$PWD/backups-$name" >> cluster/$name/etcd.conf.yml
+      start $name
+    done
+    . cluster/admin/env
+    retry etcdctl endpoint health
+    etcdctl put greeting hello
+    retry kvorum backup status
+    ${["a", "b", "c"].map((name) => step("systemctl stop", name)).join("\n")}
+    { ${step("--from file:///var/backups/etcd --replace", "a")}; } > restore.txt
+    peer=$(sed -n 's/.*member rejoin .* --peer //p' restore.txt)
+    rejoin() { ${step("member rejoin", "$1")}; }
+    retry rejoin b
+    rejoin c
+    check() { ${step("endpoint hashkv", "")}; }
+    retry etcdctl endpoint health
+    etcdctl put after restore
+    for url in \${ETCDCTL_ENDPOINTS//,/ }; do ETCDCTL_ENDPOINTS=$url etcdctl get greeting; done
+    check
+    retry kvorum backup status
+    for name in a b c; do stop $name; done
+    for name in a b c; do kvorum backup export $name.db --from backups-$name -w json; done`);
+  assert.match(printed, /(greeting\nhello\n){3}/);
+  const hashes = printed.match(/(?<=^https:\S+, )\d+, .*/gm);
+  assert.deepEqual([hashes?.length, new Set(hashes).size], [3, 1], printed);
+  assert.equal(printed.match(/"revision": ?1000000003\b/g)?.length, 3, printed);
 });
 
 test("the security manual's walkthrough of roles, certificates and JWT works", {

@@ -25,11 +25,10 @@ export async function followBackupExample(guests: readonly [Guest, Guest]): Prom
   assert.match(await asAdmin(step("snapshot save")), /Snapshot saved/);
 
   await onEveryHost(step("systemctl stop"));
-  await workstation.run(step("tar -cf"));
-  await workstation.run(
-    step("scp").replace("10.0.1.10", ADDRESSES[0]).replace("10.0.1.11", ADDRESSES[1]),
-  );
-  await onEveryHost(step("tar -xf"));
+  await workstation.run(step("--from file:///var/backups/etcd --replace"));
+  const rejoin = step("member rejoin").replace("10.0.1.10", ADDRESSES[0]).trim();
+  // The restored member may still be starting.
+  await hosts[1]!.run(`until ${rejoin}; do sleep 1; done`);
   await asAdmin("until etcdctl endpoint health; do sleep 1; done");
   const hashes = (await workstation.run(step("endpoint hashkv"))).match(/(?<=:2379, )\d+, .*/g);
   assert.deepEqual([hashes?.length, new Set(hashes).size], [2, 1], String(hashes));

@@ -22,14 +22,26 @@ export type Destination = Omit<RestoreTarget, "cluster">;
  * the file's `initial-cluster`, which may be outdated.
  */
 export function applyConfigFile(flags: FlagSet, defaultHost = defaultRouteAddress()): string[] {
-  const { draft, isComplete, hostPath } = readSettings(flags.string("config-file"));
+  const advice =
+    "Without --config-file, pass --name, --data-dir, --initial-advertise-peer-urls and --initial-cluster.";
+  const file = readSettings(flags.string("config-file"), advice);
+  applySettings(flags, file, { replaces: flags.bool("replace"), defaultHost });
+  return file.draft.settings["initial-cluster"].split(",").map((entry) => entry.trim());
+}
+
+/** Sets the name, the directories and the peer URLs, unless they are on the command line. */
+export function applySettings(
+  flags: FlagSet,
+  { draft, isComplete, hostPath }: MemberSettings,
+  { replaces, defaultHost }: { replaces: boolean; defaultHost: string | null },
+): void {
   adjustAdvertised(draft, defaultHost);
   const { settings } = draft;
   const problems: string[] = [];
   const set = (name: string, value: string) =>
     flags.set(flags.specs.find((one) => one.name === name)!, value);
   // If the relative data directory exists, a missing WAL directory was lost and is not elsewhere.
-  let checksRelativePaths = flags.bool("replace");
+  let checksRelativePaths = replaces;
   for (const name of ["name", "data-dir", "wal-dir"] as const) {
     if (flags.isChanged(name) || (name === "wal-dir" && settings[name] === "")) continue;
     const needsFlag = (reason: string) => problems.push(`${reason}; pass --${name}`);
@@ -52,17 +64,15 @@ export function applyConfigFile(flags: FlagSet, defaultHost = defaultRouteAddres
     throw new CommandError(ExitCode.Error, `--config-file: ${problems.join("\n")}`);
   const peerUrls = "initial-advertise-peer-urls";
   if (!flags.isChanged(peerUrls)) set(peerUrls, settings[peerUrls].map(({ text }) => text).join());
-  return settings["initial-cluster"].split(",").map((entry) => entry.trim());
 }
 
-function readSettings(path: string): MemberSettings {
+/** @param advice - the second line of the error message for an unusable file. */
+export function readSettings(path: string, advice: string): MemberSettings {
   const readText = (file: string) => readConfigText(file, readFileSync);
   try {
     return settingsOfText(readText(path), { readText });
   } catch (error) {
     if (!isSettingsError(error)) throw error;
-    const advice =
-      "Without --config-file, pass --name, --data-dir, --initial-advertise-peer-urls and --initial-cluster.";
     throw new CommandError(ExitCode.Error, `--config-file: ${error.message}\n${advice}`, error);
   }
 }

@@ -14,7 +14,7 @@ import {
   StoppedFiles,
   type StoreRecords,
 } from "@kvorum/offline";
-import { isRevisionKey, readUint64 } from "@kvorum/storage";
+import { isRevisionKey, type LogSurvey, type MemberIdentity, readUint64 } from "@kvorum/storage";
 import { decodeV2Request, USER_ROOT } from "@kvorum/store";
 import type { Destination } from "./member-settings.ts";
 
@@ -23,6 +23,10 @@ export interface ReplacedData {
   minRevision: number;
   /** Whether the store has v2 keys, or the WAL writes some. */
   hasV2Keys: boolean;
+  /** Whether the member never received any data. False if that is unknown. */
+  isEmpty: boolean;
+  /** The IDs of the data. Null if it is empty or unreadable. */
+  identity: MemberIdentity | null;
 }
 
 const V2_KEYS = `${USER_ROOT}/`;
@@ -32,11 +36,11 @@ export async function inspectReplacedData(
   session: Session,
   destination: Destination,
 ): Promise<ReplacedData> {
-  const found = { minRevision: 0, hasV2Keys: false };
+  const found: ReplacedData = { minRevision: 0, hasV2Keys: false, isEmpty: false, identity: null };
   let problem: string | undefined;
   try {
     using files = locate(destination);
-    if (files.format === null && !files.hasWal) return found;
+    if (files.format === null && !files.hasWal) return { ...found, isEmpty: true };
     const examination = await examine(files, async (action, work) => {
       session.progress.begin(`old data: ${action}`, 1);
       for (let step = work.next(); ; step = work.next()) {
@@ -44,8 +48,12 @@ export async function inspectReplacedData(
         session.progress.at(step.value);
       }
     });
+    const { store, go, log } = examination;
+    // A rejoined member has no store until its first startup, which is not damage.
+    if (isEmptyLog(log) && (files.format === null || store?.applied.index === 0))
+      return { ...found, isEmpty: true };
     [problem] = examination.damage;
-    const { store, go } = examination;
+    found.identity = examination.identity;
     found.hasV2Keys = go?.snapshot?.tree.hasV2Data ?? false;
     if (store !== null) addStore(found, store.records);
     addLog(found, examination);
@@ -56,10 +64,15 @@ export async function inspectReplacedData(
   if (problem !== undefined) {
     session.note(`Warning: cannot read all of the old data: ${problem}`);
     session.note(
-      "If the cluster was restored before, check that the new revision is above its last one, or pass a larger --bump-revision on every host.",
+      "If the cluster was restored before, check that the new revision is above its last one, or restore with a larger --bump-revision.",
     );
   }
   return found;
+}
+
+/** Whether the WAL is intact, and has neither an entry nor a snapshot. */
+export function isEmptyLog(log: LogSurvey): boolean {
+  return log.metadata !== null && log.highest.index === 0 && log.corruptions().needed.length === 0;
 }
 
 /** An interrupted restore may already have moved the data aside. See `Replacement`. */

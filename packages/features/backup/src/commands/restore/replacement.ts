@@ -91,21 +91,31 @@ export class Replacement implements Disposable {
     this.#lockMember();
     this.#checkVacant();
     const name = `replaced-${timeMs}`;
-    const kept: string[] = [];
-    if (this.#exists(this.#member)) {
-      const aside = join(this.#data, name);
-      this.#create(aside);
-      fileSystem.rename({ from: this.#member, to: join(aside, "member") });
-      this.#isIncomplete = true;
-      for (const directory of [aside, this.#data]) fileSystem.syncDirectory(directory);
-      kept.push(aside);
-    }
-    this.#isIncomplete = true;
+    const kept = this.#moveMemberAside(name);
     if (wal !== null && !isVacantLogDirectory(fileSystem, wal)) {
       this.#create(join(wal, `.${name}`));
       kept.push(moveLogAside(fileSystem, wal, name));
     }
     publish(fileSystem, built);
+    this.#isIncomplete = false;
+    return kept;
+  }
+
+  /**
+   * Like `commit` for a member without a store, but keeps the WAL that is in place.
+   * @param hasStore - whether `member` holds data that does not belong to that WAL.
+   */
+  commitKeepingLog(timeMs: number, hasStore: boolean): string[] {
+    // An interrupted run may not have synced its last rename.
+    this.#fileSystem.syncDirectory(this.#walDirectory);
+    if (this.#separateWal === null || (this.#exists(this.#member) && !hasStore)) {
+      this.#fileSystem.syncDirectory(this.#data);
+      return [];
+    }
+    const from = join(this.staged.dataDirectory, "member");
+    this.#create(join(from, "snap"));
+    const kept = this.#moveMemberAside(`replaced-${timeMs}`);
+    publish(this.#fileSystem, [{ from, to: this.#member }]);
     this.#isIncomplete = false;
     return kept;
   }
@@ -119,6 +129,20 @@ export class Replacement implements Disposable {
       this.#stageLock?.close();
       for (const lock of this.#locks) lock[Symbol.dispose]();
     }
+  }
+
+  /** Starts the replacement, after which the member cannot start until `publish` has finished. */
+  #moveMemberAside(name: string): string[] {
+    const aside = join(this.#data, name);
+    const hasMember = this.#exists(this.#member);
+    if (hasMember) {
+      this.#create(aside);
+      this.#fileSystem.rename({ from: this.#member, to: join(aside, "member") });
+    }
+    this.#isIncomplete = true;
+    if (!hasMember) return [];
+    for (const directory of [aside, this.#data]) this.#fileSystem.syncDirectory(directory);
+    return [aside];
   }
 
   #checkVacant(): void {

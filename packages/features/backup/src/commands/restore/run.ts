@@ -3,6 +3,7 @@
 import { statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { BackupError, describePoint, digestOf, withArchive } from "@kvorum/archive";
+import { shellWord } from "@kvorum/base";
 import { unreferencedTimers } from "@kvorum/base/system";
 import { badArguments, CommandError, count, ExitCode, type FlagSet } from "@kvorum/command-kit";
 import { defineRun, type Session } from "@kvorum/feature-kit/command";
@@ -94,11 +95,11 @@ async function restoreFrom(session: Session, source: Source, request: Request): 
   const shortfall = marginsToReach(revision + bumpRevision, minRevision);
   if (bumpRevision > 0 && shortfall > 0) {
     session.note(
-      `Warning: the old data has already used revision ${revision + bumpRevision}, so watchers can miss writes. To prevent that, restore every host with --bump-revision ${bumpRevision + shortfall}.`,
+      `Warning: the old data has already used revision ${revision + bumpRevision}, so watchers can miss writes. To prevent that, start over with --bump-revision ${bumpRevision + shortfall}.`,
     );
   } else if (bump === null && newRevision > source.newRevision) {
     session.note(
-      `The old data has already used revision ${source.newRevision}. Pass --bump-revision ${bumpRevision} on every other host.`,
+      `The old data has already used revision ${source.newRevision}. Pass --bump-revision ${bumpRevision} on every other host that you restore.`,
     );
     session.note(
       `Hosts that are already restored must be restored again with --bump-revision ${bumpRevision}.`,
@@ -134,8 +135,14 @@ async function restoreFrom(session: Session, source: Source, request: Request): 
   if (ownerWarning !== null) session.note(ownerWarning);
   const clusterId = cluster.clusterId.toString(16);
   const revisionFlag = bumpRevision === 0 ? "--keep-revisions" : `--bump-revision ${bumpRevision}`;
+  const sameState = `Only members with the same state can join cluster ${clusterId}.`;
   const others = [
-    `Only members with the same state can join cluster ${clusterId}. Restore each other member with:`,
+    ...(release === null
+      ? [
+          ...rejoinSteps(flags),
+          `Alternatively, restore every member. ${sameState} Restore each other member with:`,
+        ]
+      : [`${sameState} Restore each other member with:`]),
     ...source.repetition(index, revisionFlag),
   ];
   session.print(
@@ -158,6 +165,16 @@ async function restoreFrom(session: Session, source: Source, request: Request): 
   );
 }
 
+/** The lines that say how the other members copy this one. Go members cannot do that. */
+function rejoinSteps(flags: FlagSet): string[] {
+  const file = flags.isChanged("config-file") ? shellWord(flags.string("config-file")) : "FILE";
+  const peer = shellWord(flags.list("initial-advertise-peer-urls")[0]!);
+  return [
+    "Start this member while the others are stopped. Then run this on each other host, with its configuration file, and start its member:",
+    `  kvorum member rejoin --config-file ${file} --peer ${peer}`,
+  ];
+}
+
 /** Returns the amount to add to `revision`. It is rounded up, so that hosts whose data differs slightly agree. */
 function marginsToReach(revision: number, minRevision: number): number {
   return Math.max(0, Math.ceil((minRevision - revision) / REVISION_MARGIN)) * REVISION_MARGIN;
@@ -175,7 +192,7 @@ async function readVoters(session: Session, source: Source, configured: readonly
   // A snapshot from Go etcd 3.4 can list the members from before an earlier restore.
   if (source.kind === "snapshot" && unlisted.length > 0) {
     session.note(
-      `Warning: the snapshot lists voters that the configuration does not: ${memberList(unlisted)}. If they are no longer members, restore every host with the same --initial-cluster.`,
+      `Warning: the snapshot lists voters that the configuration does not: ${memberList(unlisted)}. If they are no longer members, restore with --initial-cluster, and give it the same value on every host that you restore.`,
     );
   }
   const learners = memberList(members.filter(({ isLearner }) => isLearner));
