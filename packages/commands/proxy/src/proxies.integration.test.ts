@@ -130,7 +130,7 @@ test("Go's etcdctl works through a namespaced proxy as it does with a member", {
   });
 });
 
-test("concurrent renewals of one lease by many clients are coalesced", {
+test("concurrent renewals of one lease by many clients are coalesced, until it is revoked", {
   skip,
 }, async () => {
   await withCluster({ programs: [program!] }, async ({ members: [member] }) => {
@@ -154,6 +154,14 @@ test("concurrent renewals of one lease by many clients are coalesced", {
       const sentCount = (await receivedKeepAlives(member!.clientUrl)) - before;
       // On a busy host, some renewals arrive too late to be coalesced with the first renewal.
       assert.ok(sentCount >= 1 && sentCount < 25, `${sentCount} renewals`);
+
+      const stream = await client.stream(lease.keepAlive);
+      const responses = stream[Symbol.asyncIterator]();
+      stream.send({ ID });
+      assert.equal((await responses.next()).value?.TTL, 60);
+      await client.unary(lease.revoke, { ID });
+      stream.send({ ID });
+      assert.equal((await responses.next()).value?.TTL, 0);
     } finally {
       client.close();
       await close();

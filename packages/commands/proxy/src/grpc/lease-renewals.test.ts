@@ -62,3 +62,26 @@ test("renewal streams that close immediately are reopened with the same delay, h
   time.advance(1000);
   await Promise.all(ends);
 });
+
+test("after a revocation, neither a cached response nor one in flight renews a lease", async () => {
+  let respond = (_TTL: number): void => {};
+  const { renewals } = renewalsOver(
+    () =>
+      new Promise((resolve) => {
+        respond = (TTL) => resolve({ done: false, value: { ID: 7n, TTL } });
+      }),
+  );
+  const first = renewals.renew(7n);
+  await settle();
+  respond(60);
+  assert.equal(await first, await renewals.renew(7n));
+  renewals.invalidate(7n);
+  const inFlight = renewals.renew(7n);
+  renewals.invalidate(7n);
+  const later = renewals.renew(7n);
+  for (const ttl of [60, 0]) {
+    await settle();
+    respond(ttl);
+  }
+  assert.deepEqual([(await inFlight).TTL, (await later).TTL], [0, 0]);
+});

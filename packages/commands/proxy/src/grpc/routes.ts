@@ -2,6 +2,7 @@
 
 import { auth, cluster, kv, lease, type Method, maintenance } from "@kvorum/client";
 import type { GrpcRoutes } from "@kvorum/http2";
+import { etcdserverpb as pb } from "@kvorum/proto";
 import type { Passage } from "./namespace.ts";
 import type { RenewedTokens } from "./renewed-tokens.ts";
 import { type CallKind, rawMethod, serveCall, type Upstream } from "./upstream.ts";
@@ -39,12 +40,19 @@ const CHANGING: readonly string[] = [
   "/v3electionpb.Election/",
 ];
 
-/** @param changed - called after each call that may affect read results, even if the call failed */
+interface Observers {
+  /** Called after each call that may affect read results, even if the call failed. */
+  readonly changed: () => void;
+  /** Called after each revocation of a lease, even if the call failed. */
+  readonly revoked: (leaseId: bigint) => void;
+  readonly renewed: RenewedTokens;
+}
+
 export function registerOthers(
   routes: GrpcRoutes,
   upstream: Upstream,
   passages: ReadonlyMap<string, Passage>,
-  { changed, renewed }: { readonly changed: () => void; readonly renewed: RenewedTokens },
+  { changed, revoked, renewed }: Observers,
 ): void {
   const known = [kv, lease, cluster, maintenance, auth].flatMap((service) =>
     (Object.values(service) as Method<unknown, unknown>[]).map(
@@ -58,9 +66,11 @@ export function registerOthers(
     const isChanging = kind === "write" && CHANGING.some((start) => path.startsWith(start));
     routes.unary(path, (view, call) => {
       const request = passage === undefined ? view.slice() : passage.request(view.slice());
+      const revocation = path === lease.revoke.path ? pb.decodeLeaseRevokeRequest(request) : null;
       serveCall(call, async () => {
         const response = await upstream.unary(method, request, call).finally(() => {
           if (isChanging) changed();
+          if (revocation !== null) revoked(revocation.ID);
         });
         if (path === auth.authenticate.path) renewed.recordLogin(call, response);
         call.respond(passage === undefined ? response : passage.response(response));
