@@ -24,6 +24,7 @@ const TABLE = [
   ["store", 1, 20, `${STORE}/store`, "seed"],
   ["watch", 1, 200, `${STORE}/watch/watch-property`, "seed"],
   ["watch-follower", 0.5, 100, `${STORE}/watch/watch-store`, "seed"],
+  ["proxy-watch", 1, 100, "commands/proxy/src/watch/watch-pairs"],
   ["lease", 0.5, 100, `${STORE}/lease/lessor`, "seed"],
   ["go-v3", 4, 1, `${END_TO_END}/differential/random-requests.integration`],
   ["go-v2", 2, 1, `${END_TO_END}/v2/differential.integration`],

@@ -8,6 +8,7 @@ import { SharedWatch, type SharedWatcher } from "./shared-watch.ts";
 /** A fake upstream watch whose responses the test supplies. */
 class ScriptedWatch implements Watch {
   isCanceled = false;
+  interruptionsCount = 0;
   readonly #responses: WatchResponse[] = [];
   #wake: (() => void) | null = null;
 
@@ -49,6 +50,7 @@ class RecordingWatcher implements SharedWatcher {
   readonly prevKv = false;
   readonly filters: readonly number[] = [];
   nextRevision: number;
+  checkedRevision: number | null = null;
   readonly heard: string[] = [];
 
   constructor(nextRevision: number) {
@@ -89,6 +91,7 @@ function share(startRevision: number): { source: ScriptedWatch; shared: SharedWa
     localize: (response) => response,
     onProgress: () => {},
     onEnd: () => {},
+    onDisplaced: (watcher) => (watcher as RecordingWatcher).heard.push("displaced"),
   });
   return { source, shared };
 }
@@ -161,4 +164,79 @@ test("a cancellation by the cluster reaches every watcher", async () => {
   for (const { heard } of watchers) assert.deepEqual(heard, ["created 10", "canceled compacted"]);
   assert.equal(shared.isEnded, true);
   assert.equal(shared.canTake(0), false);
+});
+
+/** Returns a current watch that has no events between its start at 10 and its position 20. */
+async function quietWatch(): Promise<ReturnType<typeof share>> {
+  const { source, shared } = share(0);
+  shared.add(new RecordingWatcher(0));
+  await source.respond({ revision: 10, created: true });
+  await source.respond({ revision: 20 });
+  return { source, shared };
+}
+
+function checkedAt(checkedRevision: number, nextRevision = 0): RecordingWatcher {
+  return Object.assign(new RecordingWatcher(nextRevision), { checkedRevision });
+}
+
+test("a watcher from now starts after its read check", async () => {
+  const { source, shared } = await quietWatch();
+  const late = checkedAt(25);
+  shared.add(late);
+  await source.events(25, 26);
+  assert.deepEqual(late.heard, ["created 25", "26"]);
+});
+
+test("a watch is ahead of a watcher that needs a revision that the cluster has not reached", async () => {
+  const { shared } = await quietWatch();
+  const watchers = [
+    checkedAt(19),
+    checkedAt(19, 20),
+    checkedAt(19, 21),
+    checkedAt(20),
+    new RecordingWatcher(15),
+  ];
+  assert.deepEqual(
+    watchers.map((watcher) => shared.isAheadOf(watcher)),
+    [true, true, false, false, false],
+  );
+});
+
+test("after a reconnect, a watch no longer vouches for the revisions up to its position", async () => {
+  const { source, shared } = await quietWatch();
+  const takes = () => [0, 20, 21].map((revision) => shared.canTake(revision));
+  assert.deepEqual(takes(), [true, true, true]);
+  source.interruptionsCount++;
+  assert.deepEqual(takes(), [true, false, true]);
+  await source.respond({ revision: 20, created: true });
+  assert.deepEqual(takes(), [true, false, true]);
+  source.interruptionsCount++;
+  await source.respond({ revision: 19, created: true });
+  assert.deepEqual(takes(), [false, false, true], "the member is behind");
+  await source.respond({ revision: 19 });
+  assert.deepEqual(takes(), [false, false, true]);
+  await source.respond({ revision: 20 });
+  assert.deepEqual(takes(), [true, false, true]);
+});
+
+test("a compaction cancels only the watchers that need a compacted revision", async () => {
+  const { source, shared } = share(2);
+  const watchers = [2, 7, 8].map((revision) => new RecordingWatcher(revision));
+  for (const watcher of watchers) shared.add(watcher);
+  await source.respond({ revision: 10, created: true });
+  await source.respond({ revision: 0, canceled: true, compactRevision: 8 });
+  assert.deepEqual(
+    watchers.map(({ heard }) => heard.at(-1)),
+    ["canceled ", "canceled ", "displaced"],
+  );
+});
+
+test("a watch from a negative revision is neither joined nor merged", async () => {
+  const [negative, first] = [share(-1), share(1)];
+  // Go etcd confirms such a watch before it cancels it.
+  for (const { source } of [negative, first]) await source.respond({ revision: 1, created: true });
+  assert.deepEqual(
+    [negative.shared.canTake(5), negative.shared.moveTo(first.shared)],
+    [false, false],
+  );
 });

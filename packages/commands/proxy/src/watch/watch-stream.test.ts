@@ -1,0 +1,125 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { GrpcRoutes } from "@kvorum/http2";
+import { type Init, etcdserverpb as pb } from "@kvorum/proto";
+import { RecordedCall } from "@kvorum/testkit/memory-member";
+import { RenewedTokens } from "../grpc/renewed-tokens.ts";
+import { FRAGMENT_BYTES } from "../limits.ts";
+import { WATCH } from "../testing/simulated-cluster.ts";
+import { EventView } from "./event-view.ts";
+import type { HubWatcher, WatchHub } from "./watch-hub.ts";
+import { registerWatch } from "./watch-stream.ts";
+
+const at = (revision: number) => ({ ...pb.createResponseHeader(), revision });
+
+/** Opens a client's stream on a hub whose part the test plays. */
+function openStream() {
+  const watchers: HubWatcher[] = [];
+  const hub = {
+    progressRequestsCount: 0,
+    add(watcher: HubWatcher) {
+      watchers.push(watcher);
+      watcher.created(at(5));
+      return () => {};
+    },
+    requestProgress: () => hub.progressRequestsCount++,
+  };
+  const routes = new GrpcRoutes();
+  registerWatch(routes, hub as unknown as WatchHub, new RenewedTokens());
+  const call = new RecordedCall(WATCH);
+  routes.find(WATCH)!.bidiStreamHandler!(call);
+  const take = () => call.messages.splice(0).map((message) => pb.decodeWatchResponse(message));
+  return {
+    hub,
+    take,
+    progressReports: () =>
+      take().flatMap(({ header, created, events }) =>
+        created || events.length > 0 ? [] : [header!.revision],
+      ),
+    requestProgress: () => call.deliver(pb.encodeWatchRequest({ progressRequest: {} })),
+    watch(createRequest: Init<pb.WatchCreateRequest>): HubWatcher {
+      call.deliver(pb.encodeWatchRequest({ createRequest }));
+      return watchers.at(-1)!;
+    },
+  };
+}
+
+function viewOf(modRevision: number, ...sizes: number[]): EventView {
+  const events = sizes.map((size) => ({ kv: { modRevision, value: new Uint8Array(size) } }));
+  return new EventView(
+    pb.decodeWatchResponse(pb.encodeWatchResponse({ header: at(modRevision), events })),
+  );
+}
+
+test("a large response is split between events for the watchers that request fragments", () => {
+  const stream = openStream();
+  const watchers = [true, false].map((fragment) => stream.watch({ startRevision: 6, fragment }));
+  stream.take();
+  const third = Math.floor(FRAGMENT_BYTES / 3) + 1;
+  const view = viewOf(6, third, third, third, FRAGMENT_BYTES + 1, 1);
+  for (const watcher of watchers) watcher.events(view);
+  assert.deepEqual(
+    stream.take().map(({ watchId, fragment, events }) => `${watchId} ${fragment} ${events.length}`),
+    ["0 true 2", "0 true 1", "0 true 1", "0 false 1", "1 false 5"],
+  );
+  const encoded = view.encode(watchers[0]!, 6)!;
+  assert.equal(view.split(encoded), view.split(encoded), "all watchers share the fragments");
+});
+
+test("a watcher that awaits a future revision gets no progress, and its stream's request is dropped", () => {
+  const stream = openStream();
+  const future = stream.watch({ startRevision: 10, progressNotify: true });
+  stream.requestProgress();
+  future.progress(at(8), true);
+  assert.deepEqual(stream.progressReports(), []);
+  future.progress(at(9), true);
+  assert.deepEqual(stream.progressReports(), [9]);
+});
+
+test("a progress request outlasts a report that is older than a watcher's events", () => {
+  const stream = openStream();
+  const watcher = stream.watch({ startRevision: 6 });
+  watcher.events(viewOf(8, 1));
+  stream.requestProgress();
+  for (const revision of [7, 8]) watcher.progress(at(revision), true);
+  assert.deepEqual(stream.progressReports(), [8]);
+});
+
+test("a progress request is repeated if a watcher has passed the revision of the response", () => {
+  const stream = openStream();
+  const [busy, quiet] = [stream.watch({ startRevision: 6 }), stream.watch({ startRevision: 6 })];
+  stream.requestProgress();
+  busy.progress(at(6), true);
+  busy.events(viewOf(7, 1));
+  quiet.progress(at(6), true);
+  assert.deepEqual([stream.progressReports(), stream.hub.progressRequestsCount], [[], 2]);
+  for (const watcher of [busy, quiet]) watcher.progress(at(7), true);
+  assert.deepEqual(stream.progressReports(), [7]);
+});
+
+test("the response to a progress request waits for a watcher that was created after the request", () => {
+  const stream = openStream();
+  const first = stream.watch({ startRevision: 6 });
+  stream.requestProgress();
+  const behind = stream.watch({ startRevision: 2 });
+  first.progress(at(6), true);
+  assert.deepEqual(stream.progressReports(), []);
+  behind.progress(at(6), true);
+  assert.deepEqual(stream.progressReports(), [6]);
+});
+
+test("a watcher is canceled before the response to a progress request that waited for it", () => {
+  const stream = openStream();
+  const [current, behind] = [
+    stream.watch({ startRevision: 6 }),
+    stream.watch({ startRevision: 2 }),
+  ];
+  stream.requestProgress();
+  current.progress(at(6), true);
+  stream.take();
+  behind.canceled({ ...pb.createWatchResponse(), canceled: true, compactRevision: 4 });
+  assert.deepEqual(
+    stream.take().map(({ watchId }) => watchId),
+    [1n, -1n],
+  );
+});
