@@ -219,8 +219,10 @@ const versions = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const satisfies
   readonly [name: string]: SecureVersion;
 };
 
-/** @throws TlsRejected if only TLS 1.2 is allowed and none of its cipher suites is available */
-/** Returns the configured TLS versions and cipher suites. @throws TlsRejected */
+/**
+ * Returns the configured TLS versions and cipher suites.
+ * @throws TlsRejected if only TLS 1.2 is allowed and none of its cipher suites is available
+ */
 export function toProtocol(config: TlsConfig, logger: Pick<Logger, "warn">): TlsProtocol {
   const { ciphers, missing, isTls13Only } = chooseCipherSuites(config.cipherSuites);
   for (const suite of missing) {
