@@ -24,7 +24,19 @@ test("near the limit, pages are released before garbage is collected, and only a
   assert.equal(after({ used: 60, free: 60 }), "");
   assert.equal(after({ free: 140 }), "trim");
   assert.equal(after({ used: 200 }), "trim,collect,trim");
-  assert.equal(after({ used: 210 }), "");
+  assert.equal(after({ used: 209 }), "");
   assert.equal(after({ used: 100 }), "");
   assert.equal(after({ used: 200, heap: 195 }), "trim");
+
+  // The allowed growth shrinks with the free memory, from 16 MiB to 4 MiB.
+  for (const [used, growth] of [
+    [130, 16],
+    [208, 8],
+    [244, 4],
+  ] as const) {
+    after({ used: 0 });
+    after({ used });
+    assert.equal(after({ used: used + growth - 1 }), "");
+    assert.equal(after({ used: used + growth }), "trim");
+  }
 });

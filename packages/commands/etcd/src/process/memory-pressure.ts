@@ -17,6 +17,12 @@ const TRIM_SHARE = 1 / 2;
 const COLLECT_SHARE = 11 / 16;
 /** Both repeat only after growth by this share, so that live data cannot cause a loop. */
 const GROWTH_SHARE = 1 / 16;
+/**
+ * Near the limit, that much garbage may not fit. The allowed growth is then this share of the free
+ * memory, but at least MIN_GROWTH_SHARE of the limit.
+ */
+const FREE_GROWTH_SHARE = 1 / 6;
+const MIN_GROWTH_SHARE = 1 / 64;
 /** A blocking collection of a larger heap could cause an election. */
 const MAX_COLLECTED_HEAP_BYTES = 192 << 20;
 /** Buffers can take this much between collections. With less free memory, polls follow each collection. */
@@ -37,7 +43,11 @@ export function memoryPressureCheck(limitBytes: number, ports: MemoryPorts): () 
   return () => {
     const bytes = ports.anonymousBytes();
     lowBytes = Math.min(lowBytes, bytes);
-    if (bytes < Math.max(TRIM_SHARE * limitBytes, lowBytes + GROWTH_SHARE * limitBytes)) return;
+    const growthBytes = Math.max(
+      MIN_GROWTH_SHARE * limitBytes,
+      Math.min(GROWTH_SHARE * limitBytes, FREE_GROWTH_SHARE * (limitBytes - lowBytes)),
+    );
+    if (bytes < Math.max(TRIM_SHARE * limitBytes, lowBytes + growthBytes)) return;
     ports.trim();
     const isNearLimit = ports.anonymousBytes() > COLLECT_SHARE * limitBytes;
     if (isNearLimit && ports.heapBytes() < MAX_COLLECTED_HEAP_BYTES) {
