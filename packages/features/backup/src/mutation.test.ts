@@ -56,7 +56,7 @@ test("list, verify and restore agree about damaged archives, and name the object
     const chains = await archive.chains();
     const [listed] = await summarize(
       archive,
-      [await withCheckedObjects(context, chains[0]!, 0)],
+      [await withCheckedObjects(context, chains[0]!, { nowMs: 0 })],
       0,
     );
     const verified = (await verifyChain(context, chains[0]!, { nowMs: 0 })).problems.map(

@@ -11,6 +11,7 @@ export {
   isAheadOf,
   isBehind,
   isEndKnown,
+  isExpiredByAnyWriter,
   isSameCluster,
   isUsable,
   lastConfirmed,

@@ -106,7 +106,9 @@ export const backupCommand: Command = {
       name: "undelete",
       positionals: "[key]",
       summary: "Writes deleted keys back to a running cluster",
-      notes: "Prints a plan and changes nothing unless --apply is given.",
+      notes:
+        "Prints a plan and changes nothing unless --apply is given.\n" +
+        "--from also takes a file from 'etcdctl snapshot save'.",
       flags: [
         text("prefix", "the prefix of the keys to bring back; required unless one key is given"),
         text("to-prefix", "write the keys under this prefix instead"),

@@ -162,7 +162,7 @@ test("an archive in a directory", async (t) => {
     const words = ["undelete", ...via, "--prefix=app/", `--time=${before.time}`, from];
     assert.match(
       (await backup(...words)).stdout,
-      /of the cluster's history.*3 to create, 0 to revert, 2 to skip/s,
+      /of chain .*3 to create, 0 to revert, 2 to skip/s,
     );
     const byRevision = ["undelete", ...via, "--prefix=app/", `--revision=${before.revision}`];
     assert.match((await backup(...byRevision)).stdout, /Source: .* of the cluster's history/);
@@ -279,7 +279,11 @@ test("retention removes old objects only if their replacement replays", async (t
 
   // The checksums stay valid, but the snapshot no longer restores the state that it should.
   const path = join(archive, `${chain}/full/${index.toString(16).padStart(16, "0")}.json`);
-  fs.writeFileSync(path, withWrongHash(relative(archive, path), fs.readFileSync(path)));
+  // It records the new retention, because the member would otherwise take another snapshot first.
+  fs.writeFileSync(
+    path,
+    withWrongHash(relative(archive, path), fs.readFileSync(path), { retentionMs: 1 }),
+  );
   member.flags = [...member.flags, "--backup-retention=1ms"];
   await member.start();
   while (!/kept expired backups.*\.json differs from the replay/.test(member.output))

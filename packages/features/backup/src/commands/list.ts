@@ -45,7 +45,7 @@ async function list(session: Session, archive: Archive) {
   const checksums = flags.isChanged("checksums") ? flags.bool("checksums") : isSmall;
   const context = { archive, onProgress: progressOf(session) };
   for (const [i, chain] of checksums ? chains.entries() : []) {
-    chains[i] = await withCheckedObjects(context, chain, terminal.wallMs());
+    chains[i] = await withCheckedObjects(context, chain, { nowMs: terminal.wallMs(), chains });
   }
   return { chains: await summarize(archive, chains, terminal.wallMs()), checksums };
 }

@@ -24,6 +24,8 @@ const LABELS = {
 
 export interface Past {
   readonly description: string;
+  /** A limit of the source, which the plan states. */
+  readonly caveat?: string;
   readonly revision: number;
   readonly read: PastReader;
 }
@@ -93,7 +95,12 @@ export class Undelete {
     }
     const { unchanged, ...listed } = keys;
     const planned = new Set([...keys.create, ...keys.revert]);
-    const plan = { revision: past.revision, ...listed, unchanged: unchanged.length };
+    const plan = {
+      revision: past.revision,
+      caveat: past.caveat,
+      ...listed,
+      unchanged: unchanged.length,
+    };
     const blocks = planBlocks(past, keys);
     if (!session.flags.bool("apply") || planned.size === 0) {
       const advice =
@@ -149,6 +156,7 @@ function planBlocks(past: Past, keys: Record<Action, string[]>) {
   const { create, revert, changed, leased, unchanged } = keys;
   return [
     `Source: ${past.description}`,
+    ...(past.caveat === undefined ? [] : [past.caveat]),
     ...(rows.length === 0 ? [] : [{ header: ["action", "key"], rows }]),
     `Plan: ${create.length} to create, ${revert.length} to revert, ${changed.length + leased.length} to skip, ${unchanged.length} unchanged.`,
   ];

@@ -9,11 +9,14 @@ import {
   withArchive,
   withState,
 } from "@kvorum/archive";
-import { textToBytes } from "@kvorum/base";
+import { messageOf, textToBytes } from "@kvorum/base";
 import { type Client, ClientError, kv } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { defineRun, type PastReader, type Session } from "@kvorum/feature-kit/command";
+import { wrapExpectedError } from "@kvorum/offline";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import type { Store } from "@kvorum/store";
+import { snapshotPath, withSnapshotSource } from "./restore/snapshot-source.ts";
 import { readTarget } from "./target.ts";
 import { type Past, Undelete } from "./undelete-plan.ts";
 
@@ -50,32 +53,35 @@ export const run = defineRun(
   { positionals: [0, 1] },
 );
 
+type Body = (past: Past) => Promise<number>;
+
 /**
- * Runs `body` with the past state. The state is read from the cluster's MVCC history if it is still
- * available there, and from the archive otherwise. If the user specifies an archive, a revision is
- * looked up in that archive, because a restored cluster reuses revision numbers. If a compaction
- * interrupts `body`, it is called again with the archive's state.
+ * Runs `body` with the past state. A revision is read from the cluster's MVCC history if it is still
+ * available there, unless the user specifies an archive, because a restored cluster reuses revision
+ * numbers. If a compaction interrupts `body`, it is called again with the archive's state.
  */
 async function withPast(
   session: Session,
   client: Client,
   target: Target,
   prefix: Uint8Array,
-  body: (past: Past) => Promise<number>,
+  body: Body,
 ): Promise<number> {
+  const path = snapshotPath(session);
+  if (path !== null) return withSnapshotFile(session, path, body);
   const namesArchive = session.flags.isChanged("from") || session.flags.string("chain") !== "";
   /** Resolves with null if the revision is compacted before `body` has finished. */
-  const tryLive = (past: Past) =>
+  const tryLive = (past: Past, hasAlternative: boolean) =>
     body(past).catch((error: unknown) => {
       if (!(error instanceof ClientError && error.code === "Compacted")) throw error;
-      const next = hasArchive(session) ? " Continuing from the archive." : "";
+      const next = hasAlternative ? " Continuing from the archive." : "";
       session.note(`Revision ${past.revision} has just been compacted.${next}`);
       return null;
     });
   let startedOnCluster: string | undefined;
   if (target.kind === "revision" && !namesArchive) {
     const live = await livePast(client, target.value, prefix);
-    const exitCode = live && (await tryLive(live));
+    const exitCode = live && (await tryLive(live, hasArchive(session)));
     if (exitCode !== null) return exitCode;
     startedOnCluster = live?.clusterId;
     if (!hasArchive(session)) {
@@ -85,29 +91,55 @@ async function withPast(
   }
   return withArchive(session, async (archive) => {
     const { chains, point } = await selectPoint(session, archive, target);
-    if (startedOnCluster !== undefined && startedOnCluster !== point.chain.fulls[0].clusterId) {
+    const { clusterId } = point.chain.fulls[0];
+    if (startedOnCluster !== undefined && startedOnCluster !== clusterId) {
       const message = `chain ${point.chain.name} is from another cluster; to use it anyway, pass --from`;
       throw new CommandError(ExitCode.Error, message);
     }
     const time = point.timeMs === null ? "" : ` at ${new Date(point.timeMs).toISOString()}`;
-    if (target.kind === "time" && isNewestChain(point, chains)) {
+    let isReplayed = false;
+    try {
+      return await withState(session, archive, point, (state) => {
+        isReplayed = true;
+        const description = `${describePoint(state)} of chain ${state.full.chain}${time}`;
+        return body(storedPast(state.store, description));
+      });
+    } catch (error) {
+      // A rebuilt cluster repeats the ID and the revisions, so its history is only a last resort.
+      const mayUseLive = target.kind === "time" && isNewestChain(point, chains);
+      if (isReplayed || session.signal.aborted || !mayUseLive) throw error;
       const live = await livePast(client, point.revision!, prefix);
-      if (live?.clusterId === point.chain.fulls[0].clusterId) {
-        const exitCode = await tryLive({ ...live, description: live.description + time });
-        if (exitCode !== null) return exitCode;
-      }
+      if (live?.clusterId !== clusterId) throw error;
+      session.note(`Warning: cannot replay the archive: ${messageOf(error)}`);
+      session.note(
+        "Using the cluster's history instead. If the cluster was rebuilt since that time, its history has other values.",
+      );
+      const exitCode = await tryLive({ ...live, description: live.description + time }, false);
+      if (exitCode === null) throw error;
+      return exitCode;
     }
-    return withState(session, archive, point, (state) =>
-      body({
-        description: `${describePoint(state)} of chain ${state.full.chain}${time}`,
-        revision: state.revision,
-        read: async (range) =>
-          pb.decodeRangeResponse(
-            state.store.range({ ...pb.createRangeRequest(), ...range }).body.slice(),
-          ),
-      }),
-    );
   });
+}
+
+async function withSnapshotFile(session: Session, path: string, body: Body): Promise<number> {
+  try {
+    return await withSnapshotSource(session, path, async (source) => {
+      const { store } = await source.state();
+      return body({
+        ...storedPast(store, `revision ${store.revision} of ${path}`),
+        caveat:
+          "A snapshot file has no cluster ID, so it cannot be checked that it is from this cluster.",
+      });
+    });
+  } catch (error) {
+    throw wrapExpectedError(error);
+  }
+}
+
+function storedPast(store: Store, description: string): Past {
+  const read: PastReader = async (range) =>
+    pb.decodeRangeResponse(store.range({ ...pb.createRangeRequest(), ...range }).body.slice());
+  return { description, revision: store.revision, read };
 }
 
 /**

@@ -25,7 +25,9 @@ export const run = defineRun((session) =>
     const results: Verification[] = [];
     await withReplayContext(session, archive, async (context) => {
       for (const chain of chains) {
-        results.push(await verifyChain(context, chain, { nowMs: session.terminal.wallMs() }));
+        results.push(
+          await verifyChain(context, chain, { nowMs: session.terminal.wallMs(), chains: all }),
+        );
       }
     });
     const ok = results.every(({ problems }) => problems.length === 0);

@@ -51,11 +51,17 @@ export function describeProblem({ message, lastRestorable: point }: Problem): st
     : `${message}; the last restorable point before it is ${describePoint(point)}`;
 }
 
+interface CheckOptions {
+  readonly nowMs: number;
+  /** All chains of the archive, whose writers may have removed expired objects from this one. */
+  readonly chains?: readonly Chain[];
+}
+
 /** @param options.fullsCount - limits the check to the newest full snapshots and the log after them. */
 export async function verifyChain(
   context: ReplayContext,
   whole: Chain,
-  options: { readonly nowMs: number; readonly fullsCount?: number },
+  options: CheckOptions & { readonly fullsCount?: number },
 ): Promise<Verification> {
   const fulls = whole.fulls.slice(-(options.fullsCount ?? whole.fulls.length));
   const firstIndex = options.fullsCount === undefined ? 0 : (fulls[0]?.index ?? 0);
@@ -67,7 +73,7 @@ export async function verifyChain(
   const check = new ChainCheck(
     context,
     chain,
-    Math.max(firstIndex, expiredIndex(whole, options.nowMs)),
+    Math.max(firstIndex, expiredIndex(whole, options.chains ?? [], options.nowMs)),
   );
   await check.checkObjects();
   const canReplay = !check.isEncrypted || context.archive.identities.length > 0;
@@ -85,9 +91,9 @@ export async function verifyChain(
 export async function withCheckedObjects(
   context: ReadContext,
   chain: Chain,
-  nowMs: number,
+  { nowMs, chains = [] }: CheckOptions,
 ): Promise<Chain> {
-  const check = new ChainCheck(context, chain, expiredIndex(chain, nowMs));
+  const check = new ChainCheck(context, chain, expiredIndex(chain, chains, nowMs));
   await check.checkObjects();
   const found = check.problems();
   const listed = chain.damage.filter(({ object }) => !found.some((one) => one.object === object));

@@ -84,6 +84,8 @@ export class BackgroundWork {
     const ageMs = Math.max(wallAgeMs, archiveClock.nowMs - (last.archiveClockMs ?? 0));
     const isStale =
       ageMs >= settings.fullIntervalMs ||
+      // The manifest shows the other members why this one removes their objects earlier.
+      settings.retentionMs < last.retentionMs ||
       wallAgeMs < -CLOCK_TOLERANCE_MS ||
       `${last.recipients}` !== `${settings.recipients}`;
     return isStale && (await calls.currentMark()).index > last.index;

@@ -179,7 +179,7 @@ export class ChainKeeper {
       damage = denied?.error.message ?? `${manifest} is missing or corrupt`;
     } else if (chain.end.index < end.index) damage = `${newestObject} is missing`;
     else {
-      const lost = audit.findLost(chain, expected, this.#expiredIndex(chain));
+      const lost = audit.findLost(chain, expected, this.#expiredIndex(chain, chains));
       damage = damageOf(chain, probed) ?? (lost && `${lost} is missing`);
     }
     if (damage !== undefined) {
@@ -199,12 +199,12 @@ export class ChainKeeper {
   }
 
   /** Another member's retention uses that member's clocks, so either clock is enough here. */
-  #expiredIndex(chain: UsableChain): number {
+  #expiredIndex(chain: UsableChain, chains: readonly Chain[]): number {
     const { archiveClock, environment, settings } = this.#context;
     const expired = chain.fulls.findLast(
       ({ archiveClockMs = 0 }) => archiveClock.nowMs - archiveClockMs >= settings.retentionMs,
     );
-    return Math.max(expired?.index ?? 0, expiredIndex(chain, environment.clock.wallMs()));
+    return Math.max(expired?.index ?? 0, expiredIndex(chain, chains, environment.clock.wallMs()));
   }
 
   #reportUnreadable(chains: readonly Chain[]): Promise<void> {
@@ -258,7 +258,7 @@ export class ChainKeeper {
     writer.audit.addFull(writer.lastFull);
     const damage = damageOf(chain) ?? damageOf(chain, await writer.probe());
     if (damage !== undefined) return this.#rejectAtOpen(damage);
-    writer.audit.findLost(chain, [], this.#expiredIndex(chain));
+    writer.audit.findLost(chain, [], this.#expiredIndex(chain, chains));
     this.#use(writer);
     await calls.logInfo("resumed the backup chain", {
       chain: writer.name,

@@ -29,6 +29,8 @@ export interface ArchiverEnvironment extends SharedEnvironment {
 }
 
 export interface JobEnvironment extends SharedEnvironment {
+  /** See `ReplayContext`. */
+  readonly prefetchCount?: number;
   readonly load: LoadState;
   openSpooled(paths: Spooled["paths"]): Promise<SpooledFiles>;
 }

@@ -18,6 +18,7 @@ export function openJobs(environment: JobEnvironment): JobCalls {
     archive: await openArchive(settings, member),
     workDirectory: member.workDirectory,
     load,
+    prefetchCount: environment.prefetchCount,
   });
   return {
     async full(settings, member, upload) {
@@ -26,9 +27,10 @@ export function openJobs(environment: JobEnvironment): JobCalls {
 
     async verify(settings, member, chainName) {
       const context = await contextOf(settings, member);
-      const chain = (await context.archive.chains()).find(({ name }) => name === chainName);
+      const chains = await context.archive.chains();
+      const chain = chains.find(({ name }) => name === chainName);
       if (chain === undefined) throw new BackupError(`chain ${chainName} is missing`);
-      return verifyChain(context, chain, { nowMs: clock.wallMs(), fullsCount: 2 });
+      return verifyChain(context, chain, { nowMs: clock.wallMs(), chains, fullsCount: 2 });
     },
 
     async verifyReplacement(settings, member, full) {

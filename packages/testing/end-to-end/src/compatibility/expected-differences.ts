@@ -77,4 +77,10 @@ export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
     finding: /^test failed: rates apply through every API.*kv\/txn.*429/s,
     wrongResult: "a delete that deleted nothing did not count toward writes-per-second",
   },
+  {
+    releases: ["0.11.0"],
+    finding:
+      /^test failed: (undelete plans, skips leases.*of the cluster's history|an archive in a directory\n.*1 subtest failed)/s,
+    wrongResult: "undelete --time read the history of a rebuilt cluster, which has other values",
+  },
 ];

@@ -50,8 +50,12 @@ const SLOW = {
   "features/kubernetes": ["run"],
 };
 
-/** This test checks the release's own repository. */
-const EXCLUDED = "the generated pages and blocks are up to date";
+const EXCLUDED = [
+  // This test checks the release's own repository.
+  "the generated pages and blocks are up to date",
+  // This test waits forever, because a member now takes a snapshot when its retention is shortened.
+  "retention removes old objects only if their replacement replays",
+].join("|");
 const CONCURRENCY = 2;
 /** A file's tier can differ between releases. */
 const TIER_SUFFIXES = [

@@ -19,6 +19,8 @@ export class Copies {
   readonly #archive: Archive;
   readonly #stop: Stop;
   readonly #proven: Chain[] = [];
+  /** For each chain, the entries in which the last search found no write, so that the next skips them. */
+  readonly #withoutWrites = new Map<Chain, { after: number; last: number }>();
   #denial: BackupError | null = null;
 
   /** @param stop - if the ends of two chains cannot be compared, they must agree up to here. */
@@ -107,7 +109,8 @@ export class Copies {
     chain: Chain,
     index: number,
   ): Promise<(Anchor & { mayBeLogin: boolean }) | null> {
-    let end = index;
+    const known = this.#withoutWrites.get(chain);
+    let end = known && known.after < index && index <= known.last ? known.after : index;
     for (const { name, first, last } of chain.segments.toReversed()) {
       if (first > end || last < end) continue;
       const segment = await this.#orNull(this.#archive.segment(name));
@@ -119,6 +122,7 @@ export class Copies {
         return { ...anchorOf([{ Index, Term, Type, Data }])!, mayBeLogin: false };
       }
       end = first - 1;
+      this.#withoutWrites.set(chain, { after: end, last: index });
     }
     const anchor = await this.#storedAnchor(chain, end);
     return anchor && { ...anchor, mayBeLogin: true };

@@ -8,6 +8,7 @@ import { encodeMetadata, type Manifest } from "../format/metadata.ts";
 import { chainName, fullDataName, manifestName } from "../format/names.ts";
 import { anchorOf, redact } from "../format/redaction.ts";
 import { encodeSegment } from "../format/segment.ts";
+import { CHUNK_BYTES } from "../limits.ts";
 import { replayTo } from "../replay/replay.ts";
 import type { LoadState } from "../replay/replay-state.ts";
 import { HOUR_MS, SketchedArchive } from "../testing/sketched-archive.ts";
@@ -44,7 +45,8 @@ const load: LoadState = async ({ archive, full }) => {
 /**
  * Writes chains A, B, ... that start at index 0 and revision 0, with one entry per hour. Each word
  * is a segment, in which a letter is a put and "_" is a login. The word "#" is a full snapshot,
- * "!" is a restart of the writer, "<" sets its clock back by a day, and "~" is a heartbeat.
+ * "!" is a restart of the writer, "<" sets its clock back by a day, and "~" is a heartbeat. "+" puts
+ * the clock two hours ahead without a detectable jump.
  */
 async function write(logs: readonly string[], recipients: readonly string[][] = []) {
   const { archive, destination } = new SketchedArchive();
@@ -62,6 +64,7 @@ async function write(logs: readonly string[], recipients: readonly string[][] = 
     for (const word of `# ${log}`.split(" ")) {
       if (word === "!") writer.clockEpoch++;
       else if (word === "<") writer.jumpClock(-24);
+      else if (word === "+") writer.timeMs += 2 * HOUR_MS;
       else if (word === "~") writer.heartbeat(1);
       else if (word === "#") {
         chain.fulls.push({ ...writer.full(), anchor });
@@ -95,7 +98,7 @@ async function write(logs: readonly string[], recipients: readonly string[][] = 
     for (const [name, bytes] of writer.destination.objects) objects.set(name, bytes);
   }
   const shorten = (text: string) =>
-    chains.reduce((short, { name }, i) => short.replaceAll(name, "ABC"[i]!), text);
+    chains.reduce((short, { name }, i) => short.replaceAll(name, "ABCDE"[i]!), text);
   return {
     destination,
     chains,
@@ -278,4 +281,71 @@ test("a header's anchor that may be a login does not disprove a copy", async () 
   const { restore, segment, truncate } = await write(["a b_", "a b_c"]);
   truncate(segment(0, 1));
   assert.equal(await restore(index(2)), "B2");
+});
+
+const [RIGHT, AHEAD] = ["a b c d e f", "+ a b c d e f"];
+for (const [behavior, logs, selected] of [
+  ["two clocks outvote the first", [AHEAD, RIGHT, RIGHT], "B3?"],
+  ["two clocks outvote one that is behind them", [RIGHT, AHEAD, AHEAD], "B1?"],
+  ["an outvoted clock causes a warning", [RIGHT, AHEAD, RIGHT], "A3?"],
+  ["a tie keeps the first", [AHEAD, RIGHT], "A1?"],
+  [
+    "clocks that are wrong in opposite directions are no majority",
+    [AHEAD, RIGHT, "+ + a b c d e f"],
+    "A1?",
+  ],
+  ["a copy that ends earlier does not disagree", [RIGHT, "a", "a"], "A3"],
+  ["a copy that ends earlier does not agree", [AHEAD, RIGHT, RIGHT, "a"], "B3?"],
+] as const) {
+  test(`for a time, ${behavior}`, async () => {
+    assert.equal(await (await write(logs)).restore(hour(3.5)), selected);
+  });
+}
+
+test("unreadable copies that could change the vote fail a restore only if readable ones disagree", async () => {
+  const restoreWithout = async (logs: readonly string[], denied: readonly number[]) => {
+    const shared = await write(logs);
+    for (const chain of denied) shared.deny(shared.segment(chain, 3));
+    return shared.restore(hour(3.5));
+  };
+  assert.equal(await restoreWithout([RIGHT, RIGHT, RIGHT], [2]), "A3");
+  assert.equal(await restoreWithout([RIGHT, RIGHT, RIGHT], [1, 2]), "A3?");
+  assert.match(
+    await restoreWithout([AHEAD, RIGHT, RIGHT], [2]),
+    /C.* is unreadable.*A and B disagree/,
+  );
+  assert.match(await restoreWithout([AHEAD, RIGHT, RIGHT, RIGHT], [3]), /is unreadable.*disagree/);
+});
+
+test("a search for the last write reads each segment of logins only a few times", async () => {
+  const logins = Array.from({ length: 40 }, () => "__").join(" ");
+  const shared = await write([`a ${logins}`, `a_ # ${logins}`]);
+  for (const name of [shared.manifest(1, 0), shared.segment(1, 0)]) shared.lose(name);
+  const { destination } = shared;
+  const read = destination.read.bind(destination);
+  let readsCount = 0;
+  destination.read = (...range) => {
+    readsCount++;
+    return read(...range);
+  };
+  await shared.restore(revision(1));
+  assert.ok(readsCount < 10 * 80, `${readsCount} reads`);
+});
+
+test("a replay fetches segments ahead, but none past its target", async () => {
+  const { destination, restore, chains } = await write(["a b _ c d e"]);
+  const read = destination.read.bind(destination);
+  for (const target of [index(4), revision(3)]) {
+    const requested: number[] = [];
+    let [inFlight, mostInFlight] = [0, 0];
+    destination.read = async (name, offset, length) => {
+      if (length === CHUNK_BYTES && name.endsWith(".seg"))
+        requested.push(chains[0]!.segments.indexOf(name));
+      mostInFlight = Math.max(mostInFlight, ++inFlight);
+      return read(name, offset, length).finally(() => inFlight--);
+    };
+    assert.equal(await restore(target), "A4");
+    assert.deepEqual(requested, [0, 1, 2, 3]);
+    assert.ok(mostInFlight >= 3);
+  }
 });

@@ -31,6 +31,7 @@ export class SketchedArchive {
   /** Change only `timeMs` to simulate a jump of the wall clock. */
   archiveClockMs = 0;
   clockEpoch = 1;
+  retentionMs = 24 * HOUR_MS;
   chain = "";
   #chainsCount = 0;
   #chainStart: Point = this.point;
@@ -80,7 +81,7 @@ export class SketchedArchive {
       memberId: "1",
       term: 1,
       anchor: null,
-      retentionMs: 24 * HOUR_MS,
+      retentionMs: this.retentionMs,
       recipients: [],
       state: {
         revision,

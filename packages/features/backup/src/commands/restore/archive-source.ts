@@ -85,7 +85,9 @@ export async function withArchiveSource(
           }
           const checks = { archive, onProgress: progressOf(session) };
           const problemOf = async (one: Chain) =>
-            problemsOf(await withCheckedObjects(checks, one, session.terminal.wallMs()))[0];
+            problemsOf(
+              await withCheckedObjects(checks, one, { nowMs: session.terminal.wallMs(), chains }),
+            )[0];
           const problem = await problemOf(chain);
           if (problem === undefined) return false;
           for (const copy of await point.findCopies()) {

@@ -42,6 +42,11 @@ export const run = defineRun(async (session) => {
   const { flags } = session;
   const wanted = readTarget(session);
   const bump = readBump(flags);
+  if (flags.isChanged("endpoints")) {
+    session.note(
+      "Warning: --endpoints is ignored. A restore writes a data directory on this host, and does not change a running cluster. To write keys to a running cluster, use 'kvorum backup undelete'.",
+    );
+  }
   const hasConfig = flags.isChanged("config-file");
   try {
     const configured = hasConfig ? applyConfigFile(flags) : [];

@@ -1,4 +1,4 @@
-/** Restores from a file that `etcdctl snapshot save` or `kvorum backup export` wrote. */
+/** Reads a file that `etcdctl snapshot save` or `kvorum backup export` wrote. */
 
 import { createHash } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
@@ -29,11 +29,11 @@ export function snapshotPath(session: Session): string | null {
   return existsSync(path) && statSync(path).isFile() ? path : null;
 }
 
-export async function withSnapshotSource(
+export async function withSnapshotSource<Result>(
   { flags, progress }: Session,
   path: string,
-  body: (source: Source) => Promise<void>,
-): Promise<void> {
+  body: (source: Source) => Promise<Result>,
+): Promise<Result> {
   const selector = ["revision", "index", "time", "chain"].find((name) => flags.isChanged(name));
   if (selector !== undefined)
     throw badArguments(`--${selector} needs an archive, because a snapshot file has one state`);
@@ -54,7 +54,7 @@ export async function withSnapshotSource(
     const { view, sizeBytes, sizeInUseBytes } = file;
     const database = { view, sizeBytes, omitsAlarms: true };
     const members = store.members.list;
-    await body({
+    return await body({
       kind: "snapshot",
       description: [`Snapshot:   ${path}, revision ${store.revision}, ${formatSize(size)}`],
       fields: { snapshot: path },

@@ -9,7 +9,7 @@ import type { ModelCluster } from "./cluster.ts";
 import { Reader } from "./reader.ts";
 
 /** How far `--time` may be off: the delay of a mark, and clock steps and partitions too short to detect. */
-const TIME_SLACK_MS = 4500;
+export const TIME_SLACK_MS = 4500;
 
 export class Checks {
   readonly #cluster: ModelCluster;

@@ -68,6 +68,8 @@ export function startArchiver(
     openJobs({
       ...sharedOf(job),
       load: loadModel,
+      // Concurrent reads would change what the pinned seeds do. `Reader` covers the prefetching.
+      prefetchCount: 1,
       async openSpooled() {
         const state = JSON.parse(spooled);
         return {

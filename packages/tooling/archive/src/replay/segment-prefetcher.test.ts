@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import type { Segment } from "../format/segment.ts";
+import { PREFETCH_BYTES, PREFETCH_SEGMENTS } from "../limits.ts";
+import { SegmentPrefetcher } from "./segment-prefetcher.ts";
+
+/** Each range is a segment named "first-last". By default, no read ever finishes. */
+function prefetcherOf(
+  ranges: readonly (readonly [number, number])[],
+  sizeBytes = 1,
+  read = (_name: string) => new Promise<Segment>(() => {}),
+) {
+  const requested: string[] = [];
+  const segment = (name: string) => {
+    requested.push(name);
+    return read(name);
+  };
+  const files = ranges.map(([first, last]) => ({
+    name: `${first}-${last}`,
+    first,
+    last,
+    sizeBytes,
+  }));
+  return { requested, prefetcher: new SegmentPrefetcher({ segment }, files) };
+}
+
+const singles = Array.from({ length: 100 }, (_, i) => [i + 1, i + 1] as const);
+
+test("the count and the total size of the fetched segments are bounded", () => {
+  for (const [sizeBytes, count] of [
+    [1, PREFETCH_SEGMENTS],
+    [PREFETCH_BYTES / 4, 4],
+    [2 * PREFETCH_BYTES, 1],
+  ] as const) {
+    const { prefetcher, requested } = prefetcherOf(singles, sizeBytes);
+    void prefetcher.fetch(0, Infinity);
+    assert.equal(requested.length, count);
+    void prefetcher.fetch(1, Infinity);
+    assert.equal(requested.length, count + 1);
+  }
+});
+
+test("segments that are redundant or follow a gap are not fetched", () => {
+  const { prefetcher, requested } = prefetcherOf([
+    [1, 4],
+    [2, 3],
+    [4, 6],
+    [8, 9],
+  ]);
+  void prefetcher.fetch(0, Infinity);
+  assert.deepEqual(requested, ["1-4", "4-6"]);
+});
+
+test("a later segment neither delays nor fails an earlier one", async () => {
+  const first = {} as Segment;
+  const { prefetcher } = prefetcherOf(singles, 1, (name) => {
+    if (name === "1-1") return Promise.resolve(first);
+    return name === "2-2" ? Promise.reject(new Error("503")) : new Promise(() => {});
+  });
+  assert.equal(await prefetcher.fetch(0, Infinity), first);
+  // An unhandled rejection would fail the test here.
+  await setImmediate();
+  await assert.rejects(prefetcher.fetch(1, Infinity), /503/);
+});

@@ -1,0 +1,55 @@
+/** Fetches the segments of a replay ahead of their use, which hides the destination's latency. */
+
+import type { Archive } from "../archive/archive.ts";
+import type { SegmentFile } from "../archive/chains.ts";
+import type { Segment } from "../format/segment.ts";
+import { PREFETCH_BYTES, PREFETCH_SEGMENTS } from "../limits.ts";
+
+export class SegmentPrefetcher {
+  readonly #archive: Pick<Archive, "segment">;
+  readonly #segments: readonly SegmentFile[];
+  readonly #maxCount: number;
+  #pending = new Map<string, Promise<Segment>>();
+
+  /** @param segments - sorted by first index. */
+  constructor(
+    archive: Pick<Archive, "segment">,
+    segments: readonly SegmentFile[],
+    maxCount = PREFETCH_SEGMENTS,
+  ) {
+    this.#archive = archive;
+    this.#segments = segments;
+    this.#maxCount = maxCount;
+  }
+
+  /**
+   * Returns the segment at `position`, and starts to fetch those that continue it. It requests no
+   * segment that the replay can do without, because a stalled read could delay the others.
+   * @param neededIndex - the replay is certain to need the log up to this index.
+   */
+  fetch(position: number, neededIndex: number): Promise<Segment> {
+    const current = this.#segments[position]!;
+    const result = this.#start(current.name);
+    const pending = new Map<string, Promise<Segment>>();
+    let { last: coveredIndex, sizeBytes: totalBytes } = current;
+    for (let next = position + 1; next < this.#segments.length; next++) {
+      if (coveredIndex >= neededIndex || pending.size + 1 >= this.#maxCount) break;
+      const { name, first, last, sizeBytes } = this.#segments[next]!;
+      if (last <= coveredIndex) continue;
+      totalBytes += sizeBytes;
+      if (first > coveredIndex + 1 || totalBytes > PREFETCH_BYTES) break;
+      pending.set(name, this.#start(name));
+      coveredIndex = last;
+    }
+    this.#pending = pending;
+    return result;
+  }
+
+  #start(name: string): Promise<Segment> {
+    const segment = this.#pending.get(name) ?? this.#archive.segment(name);
+    segment.catch(() => {
+      // `fetch` returns the error if the replay reaches this segment.
+    });
+    return segment;
+  }
+}
