@@ -207,7 +207,10 @@ export class Cluster {
   /** Delivers a message, or drops it if the recipient is down or does not exist. */
   deliver(message: Message): void {
     const member = this.find(message.to);
-    if (member?.isUp) this.input(member, (node) => node.step(message));
+    if (!member?.isUp) return;
+    const { committed } = member.core.log;
+    this.input(member, (node) => node.step(message));
+    member.local.checkDelivered(message, committed);
   }
 
   /** Handles one Ready, up to `crashPoint`. */

@@ -1,5 +1,5 @@
 /**
- * Per-member invariants L1 to L10 of docs/spec/raft.md 19, checked after every input. A violation
+ * Per-member invariants L1 to L11 of docs/spec/raft.md 19, checked after every input. A violation
  * throws an AssertionError that names the invariant.
  *
  * Each checker covers one incarnation of a member, from start to crash. DurableStateChecker checks
@@ -10,7 +10,14 @@ import { AssertionError, assert } from "@kvorum/base";
 import { membershipOf } from "../confchange/changer.ts";
 import { isConfChangeEntry } from "../confchange/conf-change.ts";
 import type { Core } from "../core.ts";
-import { type HardState, isGatedType, NONE, snapshotIndex } from "../messages.ts";
+import {
+  type HardState,
+  isGatedType,
+  type Message,
+  MessageType,
+  NONE,
+  snapshotIndex,
+} from "../messages.ts";
 import type { Ready } from "../ready.ts";
 import { renderConfiguration } from "../tracker/configuration.ts";
 
@@ -65,6 +72,16 @@ export class LocalInvariants {
       });
       this.#handedOut = entry.Index;
     }
+  }
+
+  /** Checks L11 after a message. `before` is the commit index before its delivery. */
+  checkDelivered({ type, index, entries }: Message, before: number): void {
+    if (type !== MessageType.MsgApp) return;
+    const { committed } = this.#core.log;
+    const lastIndex = index + entries.length;
+    must(committed <= Math.max(before, lastIndex), "L11", this.#core, () => {
+      return `an append up to ${lastIndex} committed ${committed}`;
+    });
   }
 
   #checkCursors(): void {
