@@ -111,5 +111,6 @@ export type { ApplyOutcome, StoreResponse } from "./response.ts";
 export { Store, type StoreOptions } from "./store.ts";
 export { fragmentEvents } from "./watch/event-encoding.ts";
 export { type CatchUpState, WatchHub } from "./watch/watch-hub.ts";
+export type { WatchLimits } from "./watch/watch-limits.ts";
 export { DUPLICATE_WATCH_ID, watchRejection } from "./watch/watch-request.ts";
 export type { WatchBatch, Watcher, WatchSink } from "./watch/watcher.ts";

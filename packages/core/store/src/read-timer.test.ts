@@ -75,7 +75,7 @@ test("HashKV, scans, watch catch-up and compaction yield while they wait for the
   let count = 0;
   runCold(scanInSlices(backend, "key", { start: bytes(""), end: null }, () => count++));
   assert.equal(count, 2 * KEYS);
-  runCold(new CatchUpPass(store.history, 512).read(2));
+  runCold(new CatchUpPass(store.history, 512, 4096).read(2));
   harness.compact(store.revision, { isFinished: false });
   function* compact(): Generator<void, void> {
     while (store.runCompactionSlice()) yield;

@@ -43,6 +43,7 @@ import { decodeUint64 } from "./mvcc/revision-key.ts";
 import type { ReadSizes } from "./read-limits.ts";
 import type { ApplyOutcome, StoreResponse } from "./response.ts";
 import { WatchHub } from "./watch/watch-hub.ts";
+import type { WatchLimits } from "./watch/watch-limits.ts";
 
 export interface StoreOptions {
   readonly backend: Backend;
@@ -68,6 +69,7 @@ export interface StoreOptions {
    * event loop responsive.
    */
   readonly readSizes?: Partial<ReadSizes>;
+  readonly watchLimits?: Partial<WatchLimits> | undefined;
   /** The size in use at which the store is large. Defaults to LARGE_STORE_BYTES. */
   readonly largeStoreBytes?: number | undefined;
   /** Whether compactions store their hash even if the store is large, which takes a full scan. */
@@ -151,6 +153,7 @@ export class Store {
     this.#quota = parts.quota;
     this.#applier = parts.applier;
     this.watchHub = new WatchHub({
+      ...options.watchLimits,
       history: this.#mvcc,
       stepEvents: Math.max(1, this.#mvcc.readSizes.sliceKeys >> 1),
     });

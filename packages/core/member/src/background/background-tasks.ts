@@ -175,7 +175,9 @@ export class BackgroundTasks {
     recentLog.applied(loop.settledIndex, this.#confStateAt);
   }
 
-  #armPurge(delayMs: number = PURGE_INTERVAL_MS): void {
+  #armPurge(
+    delayMs = this.#options.settings.snapshotIntervals?.purgeMs ?? PURGE_INTERVAL_MS,
+  ): void {
     const { appliedLog, guarded, timers, walCatchUp } = this.#options;
     this.#purgeTimer?.cancel();
     this.#purgedAtBytes = this.#options.disk.wal.writtenBytes;

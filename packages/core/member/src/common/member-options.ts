@@ -3,7 +3,7 @@
 import type { Clock, Random, Timers } from "@kvorum/base";
 import type { PeerReceiver, PeerRequests, PeerTransport } from "@kvorum/peer";
 import type { BackendEngine, FileSystem } from "@kvorum/storage";
-import type { PasswordHasher, ReadSizes } from "@kvorum/store";
+import type { PasswordHasher, ReadSizes, WatchLimits } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { EntryTimes } from "./entry-times.ts";
 import type { FlowLimits } from "./limits.ts";
@@ -98,6 +98,12 @@ export interface MemberSettings {
   readonly jobSliceMs?: number;
   /** Overrides the limits on in-flight data; for the simulator. */
   readonly flowLimits?: Partial<FlowLimits>;
+  /** Overrides the limits on the delivery of watch events; for the simulator. */
+  readonly watchLimits?: Partial<WatchLimits>;
+  /** Overrides the capacity of the ring buffer of recent entries; for the simulator. */
+  readonly entryRing?: { readonly maxBytes: number; readonly maxEntries: number };
+  /** Overrides the minimum interval between snapshots, and that between purges; for the simulator. */
+  readonly snapshotIntervals?: { readonly minMs: number; readonly purgeMs: number };
   /** Skips fsync, so acknowledged writes are not durable. For tests and disposable members only. */
   readonly unsafeNoFsync: boolean;
 }

@@ -124,6 +124,7 @@ export async function openDisk(
       ...(environment.passwordHasher === undefined
         ? {}
         : { passwordHasher: environment.passwordHasher }),
+      watchLimits: settings.watchLimits,
       ...(settings.readSizes === undefined ? {} : { readSizes: settings.readSizes }),
       ...(settings.authTokenTtlMs === undefined ? {} : { tokenTtlMs: settings.authTokenTtlMs }),
     };

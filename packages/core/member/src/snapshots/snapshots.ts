@@ -15,6 +15,7 @@ import { type LogRetention, purgeSegments } from "@kvorum/storage";
 import { encodeSnapshotTree, memberIdText } from "@kvorum/store";
 import { type Logger, startTimer } from "@kvorum/telemetry";
 import type { MemberMetrics } from "../common/member-metrics.ts";
+import type { MemberSettings } from "../common/member-options.ts";
 import type { Disk } from "../disk/disk.ts";
 
 /** Interval between checks for files to purge. */
@@ -29,11 +30,10 @@ const MAX_LOG_BYTES = 128 << 20;
 export interface SnapshotsOptions {
   readonly disk: Disk;
   readonly clock: Clock;
-  readonly settings: {
-    readonly snapshotCount: number;
-    readonly maxWalFiles: number;
-    readonly maxSnapshotFiles: number;
-  };
+  readonly settings: Pick<
+    MemberSettings,
+    "snapshotCount" | "maxWalFiles" | "maxSnapshotFiles" | "snapshotIntervals"
+  >;
   readonly logger: Logger;
   readonly metrics: Pick<
     MemberMetrics,
@@ -118,7 +118,7 @@ export class Snapshots {
     if (!this.#isDueAt(index)) return;
     if (this.#isSaving || this.#pending !== null) return;
     const nowMs = clock.monotonicMs();
-    if (nowMs - this.#lastMs < MIN_INTERVAL_MS) return;
+    if (nowMs - this.#lastMs < (settings.snapshotIntervals?.minMs ?? MIN_INTERVAL_MS)) return;
     const confState = confStateAt(index);
     if (confState === null) return;
     this.#options.logger.info("triggering snapshot", {

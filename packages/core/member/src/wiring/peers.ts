@@ -93,6 +93,7 @@ export function createPeers(context: MemberContext, log: LogParts) {
     retainedCount: () =>
       store.members.list.length <= 1 ? 0 : context.settings.snapshotCatchUpEntries,
     progress,
+    ringSize: context.settings.entryRing,
   });
   const walCatchUp = stops.tasks.use(
     new WalCatchUp({

@@ -6,7 +6,14 @@ import { parseCompactionRetention } from "../config/start-checks.ts";
 import type { MemberSettings } from "./grpc-member.ts";
 
 /** The settings that only the simulator overrides. */
-type SimulatorSetting = "largeStoreBytes" | "readSizes" | "jobSliceMs" | "flowLimits";
+type SimulatorSetting =
+  | "largeStoreBytes"
+  | "readSizes"
+  | "jobSliceMs"
+  | "flowLimits"
+  | "watchLimits"
+  | "entryRing"
+  | "snapshotIntervals";
 
 /** Every other setting is required here, so that the type checker reports a missing one. */
 export function toMemberSettings(

@@ -19,7 +19,7 @@ import {
   sizeEventField,
   writeEventField,
 } from "./event-encoding.ts";
-import { CATCH_UP_BYTES, CATCH_UP_REVISIONS, CATCH_UP_SCANNED_EVENTS } from "./watch-limits.ts";
+import { CATCH_UP_BYTES, CATCH_UP_REVISIONS } from "./watch-limits.ts";
 import { WatchTable } from "./watch-table.ts";
 import {
   ViewFlag,
@@ -74,6 +74,7 @@ export class CatchUpPass {
   #scannedCount = 0;
   #scannedRevision = 0;
   readonly #stepEvents: number;
+  readonly #maxScannedEvents: number;
   readonly #timer: ReadTimer;
   /** Events scanned in the current step. */
   #stepCount = 0;
@@ -83,7 +84,8 @@ export class CatchUpPass {
   /** The revision at which the pass stopped reading (exclusive). */
   endRevision = 0;
 
-  constructor(history: HistoryReader, stepEvents: number) {
+  constructor(history: HistoryReader, stepEvents: number, maxScannedEvents: number) {
+    this.#maxScannedEvents = maxScannedEvents;
     this.#stepEvents = stepEvents;
     this.#history = history;
     this.#timer = new ReadTimer(history);
@@ -178,7 +180,7 @@ export class CatchUpPass {
     if (event.revision !== this.#scannedRevision) {
       if (
         this.#isFull ||
-        this.#scannedCount >= CATCH_UP_SCANNED_EVENTS ||
+        this.#scannedCount >= this.#maxScannedEvents ||
         this.#keptBytes >= CATCH_UP_BYTES
       ) {
         this.endRevision = event.revision;

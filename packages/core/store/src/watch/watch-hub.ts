@@ -35,6 +35,7 @@ import {
   HELD_RESPONSES,
   REJECTED_BYTES,
   TURN_WATCHERS,
+  type WatchLimits,
 } from "./watch-limits.ts";
 import { watchRejection } from "./watch-request.ts";
 import { WatchTable, watchedKeys } from "./watch-table.ts";
@@ -151,15 +152,19 @@ export class WatchHub implements RevisionSink {
   #running: RunningPass | null = null;
 
   readonly #stepEvents: number;
+  readonly #scannedEvents: number;
+  readonly #maxRejectedBytes: number;
 
   /**
    * @param options.stepEvents - changes that one step of `catchUp` reads or encodes
    * @param options.turnWatchers - watchers served by one `publish`, or between `hold` and `release`
    */
-  constructor(options: { history: HistoryReader; stepEvents?: number; turnWatchers?: number }) {
+  constructor(options: { history: HistoryReader; stepEvents?: number } & Partial<WatchLimits>) {
     this.#history = options.history;
     this.#turnWatchers = options.turnWatchers ?? TURN_WATCHERS;
     this.#stepEvents = options.stepEvents ?? CATCH_UP_STEP_EVENTS;
+    this.#scannedEvents = options.scannedEvents ?? CATCH_UP_SCANNED_EVENTS;
+    this.#maxRejectedBytes = options.rejectedBytes ?? REJECTED_BYTES;
     this.#nextRevision = options.history.revision + 1;
   }
 
@@ -591,13 +596,13 @@ export class WatchHub implements RevisionSink {
     this.#behind.takeWithin(
       {
         from: fromRevision,
-        to: fromRevision + CATCH_UP_SCANNED_EVENTS - 1,
+        to: fromRevision + this.#scannedEvents - 1,
         maxTaken: CATCH_UP_WATCHERS,
         maxExamined: CATCH_UP_EXAMINED,
       },
       participants,
     );
-    const pass = new CatchUpPass(this.#history, this.#stepEvents);
+    const pass = new CatchUpPass(this.#history, this.#stepEvents, this.#scannedEvents);
     for (const watcher of participants) {
       watcher.state = WatcherState.arriving;
       pass.join(watcher);
@@ -691,7 +696,7 @@ export class WatchHub implements RevisionSink {
    */
   #block(watcher: Watcher, rejected: { batch: WatchBatch; firstRevision: number }): boolean {
     const { batch, firstRevision } = rejected;
-    if (this.#rejectedBytes + batch.events.length > REJECTED_BYTES) {
+    if (this.#rejectedBytes + batch.events.length > this.#maxRejectedBytes) {
       watcher.nextRevision = firstRevision;
       watcher.state = WatcherState.behind;
       this.#behind.push(watcher);

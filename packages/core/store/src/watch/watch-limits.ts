@@ -54,3 +54,13 @@ export const CATCH_UP_EXAMINED = 4096;
  * again from the history. That is slower, but loses no events.
  */
 export const REJECTED_BYTES = 16_777_216;
+
+/** The limits that a test can lower, so that a few watchers and events reach them. */
+export interface WatchLimits {
+  /** Defaults to TURN_WATCHERS. */
+  readonly turnWatchers: number;
+  /** Defaults to CATCH_UP_SCANNED_EVENTS. */
+  readonly scannedEvents: number;
+  /** Defaults to REJECTED_BYTES. */
+  readonly rejectedBytes: number;
+}
