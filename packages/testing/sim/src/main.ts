@@ -7,6 +7,7 @@ import { appendFileSync } from "node:fs";
 import { type CommandLine, parseCommandLine, UsageError, usage } from "./run/command-line.ts";
 import { makePlan, type Plan, takeShares } from "./run/plan.ts";
 import { type RunResult, runSeed } from "./run/run-seed.ts";
+import { makeSearchPlan } from "./run/search-plan.ts";
 import { shrink } from "./run/shrink.ts";
 
 /** Every Nth seed runs twice, to check determinism. */
@@ -14,18 +15,22 @@ const TWICE_EVERY = 100;
 const COMMAND = "node packages/testing/sim/dist/main.js";
 
 function planOf(seed: number, options: CommandLine): Plan {
-  return takeShares(makePlan(seed, options.durationMs), {
+  return takeShares((options.isBasic ? makePlan : makeSearchPlan)(seed, options.durationMs), {
     duration: options.durationShare,
     clients: options.clientsShare,
     withoutFaults: new Set(options.withoutFaults),
   });
 }
 
+function replayCommand(seed: number, { durationMs, isBasic }: CommandLine): string {
+  return `${COMMAND} --seed ${seed} --duration ${durationMs}${isBasic ? " --basic" : ""}`;
+}
+
 function printFailure({ seed, violations }: RunResult, options: CommandLine): void {
   console.log(`seed ${seed} failed:`);
   for (const violation of violations.slice(0, 10)) console.log(`  ${violation.slice(0, 1000)}`);
   if (violations.length > 10) console.log(`  and ${violations.length - 10} more`);
-  console.log(`  again: ${COMMAND} --seed ${seed} --duration ${options.durationMs} --trace`);
+  console.log(`  again: ${replayCommand(seed, options)} --trace`);
 }
 
 async function replay(seed: number, options: CommandLine): Promise<boolean> {
@@ -58,7 +63,7 @@ async function makeSmaller(seed: number, options: CommandLine): Promise<boolean>
   printFailure(result, options);
   const without = withoutFaults.length === 0 ? "" : ` --without ${withoutFaults.join(",")}`;
   console.log(
-    `smaller, ${faultsLeft} faults: ${COMMAND} --seed ${seed} --duration ${options.durationMs} --duration-share ${durationShare} --clients-share ${clientsShare}${without} --trace`,
+    `smaller, ${faultsLeft} faults: ${replayCommand(seed, options)} --duration-share ${durationShare} --clients-share ${clientsShare}${without} --trace`,
   );
   return false;
 }

@@ -1,33 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crc32c, latin1ToBytes, utf8ToBytes } from "@kvorum/base";
-import { authpb, etcdserverpb, raftpb } from "@kvorum/proto";
-import { MemoryBackend } from "@kvorum/storage";
-import { Store } from "@kvorum/store";
+import { latin1ToBytes } from "@kvorum/base";
+import { authpb } from "@kvorum/proto";
+import type { Store } from "@kvorum/store";
+import { apply, openStore, type Request } from "../testing/lone-store.ts";
 import { AuthStates } from "./auth-states.ts";
-
-type Request = Parameters<typeof etcdserverpb.encodeInternalRaftRequest>[0];
-
-function openStore(): Store {
-  return Store.open({
-    backend: new MemoryBackend(),
-    crc32c,
-    minLeaseTtlSeconds: 1,
-    quotaBackendBytes: 0,
-    passwordHasher: { hash: (password) => utf8ToBytes(password) },
-  });
-}
-
-function apply(store: Store, request: Request, username = "root", authRevision?: number): void {
-  const index = store.appliedIndex + 1;
-  const header = {
-    ID: BigInt(index),
-    username,
-    authRevision: authRevision ?? store.auth.revision,
-  };
-  const data = etcdserverpb.encodeInternalRaftRequest({ header, ...request });
-  store.apply({ index, term: 1, type: raftpb.EntryType.EntryNormal, data }, { nowMs: 0 });
-}
 
 /** Enables auth with a user `u` that may write key `a`. */
 function setUp(store: Store): void {
@@ -79,6 +56,33 @@ test("AuthStates detects a member that ignores permissions, ignores the auth rev
   apply(store, put("a"), "u");
   assert.match(violations.pop()!, /with "etcdserver: permission denied", due was "null"/);
   assert.deepEqual(violations, []);
+});
+
+test("AuthStates requires the permission for a lease's keys to attach a key or to revoke it", () => {
+  const store = openStore();
+  const { violations } = followed(store);
+  setUp(store);
+  const attach = (key: string): Request => ({ put: { key: latin1ToBytes(key), lease: 7n } });
+  const revoke: Request = { leaseRevoke: { ID: 7n } };
+  apply(store, { leaseGrant: { ID: 7n, TTL: 5 } });
+  apply(store, attach("a"), "u");
+  apply(store, attach("b"));
+  for (const request of [attach("a"), revoke]) apply(store, request, "u");
+  assert.deepEqual(violations, []);
+  store.lessor.areKeysIn = () => true;
+  for (const request of [attach("a"), revoke]) {
+    apply(store, request, "u");
+    assert.match(violations.pop()!, /with "null", due was "etcdserver: permission denied"/);
+  }
+});
+
+test("AuthStates detects a change that does not advance the auth revision", () => {
+  const store = openStore();
+  const { violations } = followed(store);
+  setUp(store);
+  Object.defineProperty(store.auth, "revision", { value: store.auth.revision });
+  apply(store, { authRoleRevokePermission: { role: "r", key: latin1ToBytes("a") } });
+  assert.deepEqual(violations, ["auth changed at 8 on n1, but its revision did not"]);
 });
 
 test("AuthStates detects members that differ in users, roles or auth revision", () => {

@@ -2,7 +2,7 @@
  * Records the history of the auth state as the members apply it, and checks that the members
  * enforce it.
  *
- * Every entry with a key request is checked at apply time against the naive oracle from the
+ * Every entry with a key request or a lease revocation is checked at apply time against the naive oracle from the
  * server's tests. An entry that has an old auth revision or lacks permission must be rejected with
  * the matching error. No other entry may fail with an auth error. If two members, or two
  * incarnations of one member, differ in users, roles, permissions or auth revision, they violate
@@ -12,9 +12,11 @@
 import { bytesToHex, bytesToLatin1 } from "@kvorum/base";
 import { authpb, DecodeError, errorTable, etcdserverpb } from "@kvorum/proto";
 import { expectedRejection, type KnownUser, span } from "@kvorum/server-core/authorization-oracle";
-import type { Auth, CommittedEntry, Store } from "@kvorum/store";
+import { type Auth, AuthField, type CommittedEntry, type Store } from "@kvorum/store";
 import { followEntries } from "./applied-entries.ts";
 import { type KeyRequest, needOf } from "./key-requests.ts";
+import { LeaseAttachments } from "./lease-attachments.ts";
+import { MemberPositions } from "./member-positions.ts";
 
 export interface AuthState {
   /** Index of the entry that produced this state. */
@@ -36,9 +38,13 @@ const ofAuth: ReadonlySet<string> = new Set([
   errorTable.PermissionDenied.text,
 ]);
 
+const AUTH_FIELDS: ReadonlySet<number> = new Set(Object.values(AuthField));
+
 export class AuthStates {
   /** All auth states in log order. The first is the state of an empty store. */
   readonly states: AuthState[] = [];
+  readonly attachments = new LeaseAttachments();
+  readonly positions = new MemberPositions();
   readonly #nowMs: () => number;
   readonly #violation: (text: string) => void;
   /** Index of the last entry that was checked. */
@@ -57,17 +63,19 @@ export class AuthStates {
   follow(member: string, store: Store): void {
     const { auth } = store;
     this.#take(member, store.appliedIndex, auth);
+    this.positions.record(member, store.appliedIndex, this.#nowMs());
     followEntries(store, {
       before: () => ({ revision: auth.revision, isEnabled: auth.isEnabled }),
       applied: (entry, outcome, { revision, isEnabled }) => {
         if (outcome.isReplay) return;
-        if (isEnabled && entry.index > this.#checkedIndex) {
+        this.positions.record(member, entry.index, this.#nowMs());
+        if (entry.index > this.#checkedIndex) {
           this.#checkedIndex = entry.index;
-          this.#judge(member, entry, revision, outcome.error?.message ?? null);
+          if (isEnabled) this.#judge(member, entry, revision, outcome.error?.message ?? null);
+          this.attachments.record(entry.index, store.lessor);
         }
-        if (auth.revision !== revision || auth.isEnabled !== isEnabled) {
-          this.#take(member, entry.index, auth);
-        }
+        const isOfAuth = AUTH_FIELDS.has(outcome.requestField);
+        if (isOfAuth || auth.revision !== revision) this.#take(member, entry.index, auth);
       },
     });
   }
@@ -80,7 +88,7 @@ export class AuthStates {
   }
 
   #take(member: string, index: number, auth: Auth): void {
-    const text = textOf(auth);
+    const text = authText(auth);
     const known = this.states.findLast((state) => state.index <= index);
     const isLast = known === this.states[this.states.length - 1];
     if (known?.text === text) return;
@@ -91,6 +99,10 @@ export class AuthStates {
       return;
     }
     const { isEnabled, revision } = auth;
+    if (known?.revision === revision && known.isEnabled === isEnabled) {
+      // Cached permissions, and requests that were authorized earlier, would remain valid.
+      this.#violation(`auth changed at ${index} on ${member}, but its revision did not`);
+    }
     this.counts.authChanges++;
     const users = usersOf(auth);
     this.states.push({ index, sinceMs: this.#nowMs(), isEnabled, revision, users, text });
@@ -101,7 +113,9 @@ export class AuthStates {
     const call = request === null ? null : keyRequestOf(request);
     if (call === null) return;
     const { username, authRevision } = request!.header!;
-    const { need, isWhole } = needOf(call);
+    const need = needOf(call, (lease) =>
+      this.attachments.throughout(lease, entry.index - 1, entry.index - 1),
+    );
     const { users } = this.states.findLast(({ index }) => index < entry.index)!;
     const identity = username === "" ? ({ nobody: true } as const) : { name: username };
     const expected = expectedRejection(users, identity, need, authRevision < revision);
@@ -109,9 +123,7 @@ export class AuthStates {
     if (expected === errorTable.PermissionDenied.text) this.counts.denied++;
     if (expected === errorTable.AuthOldRevision.text) this.counts.outdated++;
     if (error === expected || (error !== null && earlier.has(error))) return;
-    // The request may need more permissions for the keys attached to a lease, but this checker does
-    // not know those keys.
-    if (expected === null && (!isWhole || error === null || !ofAuth.has(error))) return;
+    if (expected === null && (error === null || !ofAuth.has(error))) return;
     this.#violation(
       `auth: ${call.method} of "${username}" as of auth revision ${authRevision} was applied on ${member} at revision ${revision} with "${error}", due was "${expected}"`,
     );
@@ -133,13 +145,16 @@ function keyRequestOf({
   put,
   deleteRange,
   txn,
+  leaseRevoke,
 }: etcdserverpb.InternalRaftRequest): KeyRequest | null {
   if (put !== null) return { method: "Put", request: put };
   if (deleteRange !== null) return { method: "DeleteRange", request: deleteRange };
+  if (leaseRevoke !== null) return { method: "LeaseRevoke", request: leaseRevoke };
   return txn === null ? null : { method: "Txn", request: txn };
 }
 
-function textOf(auth: Auth): string {
+/** Returns the complete auth state as a string. */
+export function authText(auth: Auth): string {
   const users = auth.userNames().map((name) => bytesToHex(authpb.encodeUser(auth.user(name)!)));
   const roles = auth.roleNames().map((name) => bytesToHex(authpb.encodeRole(auth.role(name)!)));
   return JSON.stringify([auth.isEnabled, auth.revision, users, roles]);

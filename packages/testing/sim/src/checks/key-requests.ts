@@ -1,4 +1,4 @@
-/** The permissions that a key request requires, per the table in docs/spec/api.md 8.5 and 8.6. */
+/** The permissions that a request for keys or leases requires, per the table in docs/spec/api.md 8.5 and 8.6. */
 
 import { bytesToLatin1 } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
@@ -8,15 +8,16 @@ export type KeyRequest =
   | { readonly method: "Range"; readonly request: etcdserverpb.RangeRequest }
   | { readonly method: "Put"; readonly request: etcdserverpb.PutRequest }
   | { readonly method: "DeleteRange"; readonly request: etcdserverpb.DeleteRangeRequest }
-  | { readonly method: "Txn"; readonly request: etcdserverpb.TxnRequest };
+  | { readonly method: "Txn"; readonly request: etcdserverpb.TxnRequest }
+  | { readonly method: "LeaseRevoke" | "LeaseKeepAlive"; readonly request: { readonly ID: bigint } }
+  | { readonly method: "LeaseTimeToLive"; readonly request: etcdserverpb.LeaseTimeToLiveRequest };
 
-/**
- * Returns the required permissions. `isWhole` is false if the request also needs access to a
- * lease's keys, which are not listed in the request.
- */
-export function needOf(call: KeyRequest): { readonly need: Need; readonly isWhole: boolean } {
+/** @param keysOf - returns the keys that are attached to a lease */
+export function needOf(call: KeyRequest, keysOf: (lease: bigint) => Iterable<string>): Need {
   const accesses: Access[] = [];
-  const state = { isWhole: true };
+  const addLease = (to: Access["to"], lease: bigint): void => {
+    for (const key of keysOf(lease)) accesses.push({ to, ...span(key), ofLease: true });
+  };
   const add = (to: Access["to"], { key, rangeEnd }: { key: Uint8Array; rangeEnd?: Uint8Array }) =>
     accesses.push({
       to,
@@ -25,7 +26,7 @@ export function needOf(call: KeyRequest): { readonly need: Need; readonly isWhol
   const put = ({ key, lease, prevKv }: etcdserverpb.PutRequest): void => {
     add("write", { key });
     if (prevKv) add("read", { key });
-    if (lease !== 0n) state.isWhole = false;
+    if (lease !== 0n) addLease("write", lease);
   };
   const deleteRange = (request: etcdserverpb.DeleteRangeRequest): void => {
     add("write", request);
@@ -44,14 +45,15 @@ export function needOf(call: KeyRequest): { readonly need: Need; readonly isWhol
   if (call.method === "Range") add("read", call.request);
   else if (call.method === "Put") put(call.request);
   else if (call.method === "DeleteRange") deleteRange(call.request);
-  else txn(call.request);
-  return { need: { kind: "keys", accesses }, isWhole: state.isWhole };
+  else if (call.method === "Txn") txn(call.request);
+  else if (call.method !== "LeaseTimeToLive") addLease("write", call.request.ID);
+  else if (call.request.keys) addLease("read", call.request.ID);
+  return { kind: "keys", accesses };
 }
 
-/**
- * Returns whether the request is a serializable read, which any member may serve from stale state.
- */
+/** Returns whether a member authorizes the request with its local state, which may be stale. */
 export function mayBeStale(call: KeyRequest): boolean {
+  if (call.method === "LeaseKeepAlive" || call.method === "LeaseTimeToLive") return true;
   if (call.method === "Range") return call.request.serializable;
   if (call.method !== "Txn") return false;
   const { success, failure } = call.request;

@@ -6,6 +6,7 @@
  * - G3: agreement on committed entries.
  * - G4: leader completeness.
  * - G8: votes and acknowledgments survive a restart.
+ * - G12: a leader commits only up to an entry of its term.
  * - L3: term, vote and commit index never regress.
  *
  * The raft package checks its own test clusters far more thoroughly. This checker must be cheap
@@ -70,6 +71,9 @@ export class RaftInvariants {
     if (lastIndex !== seen.lastIndex || lastTerm !== seen.lastTerm) this.#checkLog(node);
     if (log.committed !== seen.committed) this.#checkCommitted(node, seen.committed);
     if (isLeader && (!seen.isLeader || core.term !== seen.term)) this.#checkLeader(node);
+    else if (isLeader && log.committed > seen.committed && log.term(log.committed) !== core.term) {
+      fail("G12", `${hex(core.id)} committed ${log.committed}, which is older than its term`);
+    }
     seen.term = core.term;
     seen.vote = vote;
     seen.committed = log.committed;
@@ -85,9 +89,10 @@ export class RaftInvariants {
 
   /**
    * Records the vote or acknowledgment in an outgoing message. The sender must still honor it after
-   * a restart (G8).
+   * a restart (G8). Checks the committed entries in an append.
    */
   sent(message: Message): void {
+    if (message.type === MessageType.MsgApp) this.#checkAppend(message);
     if (message.reject) return;
     const promise = this.#promiseOf(message.from);
     if (message.type === MessageType.MsgVoteResp) {
@@ -124,6 +129,21 @@ export class RaftInvariants {
     }
     if (core.term === ackedTerm && core.log.lastIndex() < ackedIndex) {
       fail("G8", `${name} came back with ${core.log.lastIndex()}, it acknowledged ${ackedIndex}`);
+    }
+  }
+
+  /** A leader reads old entries from its ring buffer or its WAL, which `check` does not see. */
+  #checkAppend({ from, index, logTerm, entries, commit }: Message): void {
+    const isWrongTerm = (at: number, term: number): boolean =>
+      at <= commit && (this.#committed.get(at)?.term ?? term) !== term;
+    if (isWrongTerm(index, logTerm)) fail("G3", `${hex(from)} sent term ${logTerm} for ${index}`);
+    for (const entry of entries) {
+      const { Index, Term } = entry;
+      if (Index > commit) break;
+      const record = this.#records.get(Index)?.get(Term);
+      if (isWrongTerm(Index, Term) || (record !== undefined && record.hash !== hashOf(entry))) {
+        fail("G2", `${hex(from)} sent an entry ${Index}/${Term} that is not the committed one`);
+      }
     }
   }
 

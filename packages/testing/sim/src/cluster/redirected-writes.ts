@@ -25,12 +25,19 @@ export function checkRedirectedWrites({ replica: { proposals } }: Member, node: 
   proposals.propose = (field, view, waiter, ...rest) => {
     const request = Buffer.from(view);
     unseen.add(request);
+    // After AuthOldRevision, the waiter is reused for a new proposal, which gets its own check.
+    let isSettled = false;
+    const settled = waiter.settled.bind(waiter);
+    waiter.settled = (...outcome) => {
+      isSettled = true;
+      settled(...outcome);
+    };
     const failed = waiter.failed.bind(waiter);
     waiter.failed = (error) => {
       const isUnseen = unseen.delete(request);
       // The request of a caller that has left cannot be distinguished from its identical retry.
       assert(
-        isUnseen || waiter.isWanted === false || !RETRIED_ERRORS.has(error.code),
+        isUnseen || isSettled || waiter.isWanted === false || !RETRIED_ERRORS.has(error.code),
         `a write that Raft has seen got ${error.code}`,
       );
       failed(error);

@@ -136,6 +136,11 @@ export class AuthOperator {
     if (isOnFromStart) this.#switch(true);
   }
 
+  /** Creates a user that may access only some of the hot keys. */
+  addGuest(client: number): void {
+    this.#addUser(AuthOperator.userOf(client), "pieces");
+  }
+
   /** Whether no request is queued or in flight. */
   get isIdle(): boolean {
     return this.#queue.length === 0 && !this.#isBusy;

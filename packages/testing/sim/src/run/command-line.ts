@@ -11,6 +11,8 @@ export interface CommandLine {
   readonly shrink: number | null;
   readonly showsTrace: boolean;
   readonly showsLog: boolean;
+  /** Whether to run the basic plans, without the additions of search-plan.ts. */
+  readonly isBasic: boolean;
   /** Duration of the fault phase, in simulated milliseconds. */
   readonly durationMs: number;
   /** A file to which each invocation appends a line of statistics. */
@@ -32,6 +34,7 @@ export const usage = `usage: node packages/testing/sim/dist/main.js [options]
   --log             with the members' own logs
   --shrink S        find a smaller run that fails too
   --duration MS     simulated milliseconds under faults (default 4000)
+  --basic           without the smaller limits and the additional requests of a search
   --without A,B     leave out these faults of the seed
   --duration-share, --clients-share X   of what the seed has, 0 to 1
   --ledger FILE     append the figures of this run
@@ -47,7 +50,7 @@ export function parseCommandLine(words: readonly string[]): CommandLine {
   const flags = new Set<string>();
   for (let i = 0; i < words.length; i++) {
     const word = words[i]!;
-    if (word === "--trace" || word === "--log") flags.add(word);
+    if (word === "--trace" || word === "--log" || word === "--basic") flags.add(word);
     else if (known.includes(word)) {
       const value = words[++i];
       if (value === undefined) throw new UsageError(`${word} needs a value`);
@@ -70,6 +73,7 @@ export function parseCommandLine(words: readonly string[]): CommandLine {
     shrink: optional("--shrink"),
     showsTrace: flags.has("--trace"),
     showsLog: flags.has("--log"),
+    isBasic: flags.has("--basic"),
     durationMs: number("--duration", DEFAULT_DURATION_MS),
     ledger: values.get("--ledger") ?? null,
     withoutFaults: (values.get("--without") ?? "")

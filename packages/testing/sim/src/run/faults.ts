@@ -14,6 +14,7 @@ import type { Plan } from "./plan.ts";
 import type { PlannedFault } from "./planned-fault.ts";
 import type { Releases } from "./releases.ts";
 import type { Replacements } from "./replacements.ts";
+import type { SideRequests } from "./side-requests.ts";
 import { MIN_STALL_MS } from "./stall-plan.ts";
 import { Storms } from "./storms.ts";
 
@@ -29,6 +30,7 @@ export interface FaultsOptions {
   readonly replacements: Replacements;
   readonly releases: Releases;
   readonly auth: AuthOperator;
+  readonly sideRequests: SideRequests;
 }
 
 export class Faults {
@@ -86,6 +88,9 @@ export class Faults {
         break;
       case "stall":
         this.#stall(random);
+        break;
+      case "failover":
+        this.#failover(random);
         break;
       case "membership":
         this.#membership(random);
@@ -175,6 +180,31 @@ export class Faults {
       if (down !== null && network.isCut(to, from)) network.reportDown(hosts.get(to)!, down);
     }
     this.#note("the cut links refuse connections");
+  }
+
+  /**
+   * Disconnects a follower for a few heartbeats, and then replaces the leader. The new leader has to
+   * send entries that it had dropped from memory as a follower.
+   */
+  #failover(random: SeededRandom): void {
+    const { administrator, cluster, network, plan, sideRequests } = this.#options;
+    const leader = cluster.leader();
+    const followers = cluster.serving().filter((member) => member !== leader);
+    if (leader === null || followers.length < 2) return;
+    const { name } = random.pick(followers);
+    const lagMs = plan.settings.heartbeatIntervalMs * (3 + random.below(8));
+    network.cut(leader.name, name);
+    this.#note(`${name} lags for ${lagMs} ms before a failover`);
+    if (random.chance(1, 2))
+      this.#after(random.below(lagMs), () => sideRequests.writeLarge(leader));
+    this.#after(lagMs, () => {
+      if (random.chance(1, 3)) administrator.moveLeader(random);
+      else {
+        cluster.crash(leader, random.pick(["exit", "exit", "power"] as const));
+        this.#restartLater(leader, random);
+      }
+      this.#after(plan.settings.electionTimeoutMs, () => network.heal(leader.name, name));
+    });
   }
 
   // Processes --------------------------------------------------------------------------------

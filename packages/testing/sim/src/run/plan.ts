@@ -47,6 +47,10 @@ export interface Plan {
   readonly releases: readonly string[];
   /** Null if auth is never enabled. */
   readonly auth: AuthPlan | null;
+  /** Mean delay between the requests of `SideRequests`. If absent, there are none. */
+  readonly sideRequestsMs?: number;
+  /** Whether a client with few permissions uses the other clients' leases. Requires `auth`. */
+  readonly hasLeaseGuest?: boolean;
 }
 
 /**

@@ -14,9 +14,11 @@ import { checkClientPermissions } from "../checks/client-permissions.ts";
 import { ClusterVersions } from "../checks/cluster-versions.ts";
 import { LeaseDeadlines } from "../checks/lease-deadlines.ts";
 import { checkStoreAgainstLog, RaftInvariants } from "../checks/raft-invariants.ts";
+import { ReplicatedStates } from "../checks/replicated-states.ts";
 import { SubmittedWrites } from "../checks/submitted-writes.ts";
 import { type ClientOptions, SimulatedClient } from "../cluster/client.ts";
 import { SimulatedCluster, type SimulatedMember } from "../cluster/cluster.ts";
+import { leaseGuestWorkload } from "../cluster/lease-guest.ts";
 import { LeaseHolder } from "../cluster/lease-holder.ts";
 import { laggingMembers, readWorkload } from "../cluster/readers.ts";
 import { calmDisk } from "../environment/disk.ts";
@@ -32,6 +34,7 @@ import type { Plan } from "./plan.ts";
 import { Releases } from "./releases.ts";
 import { Replacements } from "./replacements.ts";
 import { rot } from "./rot.ts";
+import { SideRequests } from "./side-requests.ts";
 import { costsMembers } from "./storm-plan.ts";
 
 /** Interval between checks for members that are down and should be restarted. */
@@ -50,6 +53,7 @@ const DELIVERY_MS = 1500;
 const PROGRESS_SLACK_MS = 9000;
 const PROBE_TIMEOUT_MS = 1000;
 const PROBE_CLIENT = 1000;
+const GUEST_CLIENT = 100;
 
 export interface RunOptions {
   readonly onTrace?: TraceReader;
@@ -113,6 +117,8 @@ class Run {
   readonly #applied: AppliedLog;
   readonly #changes = new AcknowledgedChanges((text) => this.#violate(text));
   readonly #writes = new SubmittedWrites((text) => this.#violate(text));
+  readonly #states = new ReplicatedStates((text) => this.#violate(text));
+  readonly #sideRequests: SideRequests;
   readonly #violations: string[] = [];
   /** Members that clients may use. Null means all members, as in the fault phase. */
   #usable: ReadonlySet<SimulatedMember> | null = null;
@@ -200,6 +206,11 @@ class Run {
     this.#authStates =
       plan.auth === null ? null : new AuthStates({ nowMs: () => scheduler.nowMs, violation });
     if (plan.auth !== null) this.#administrator.credentials = this.#auth.root;
+    this.#sideRequests = new SideRequests({
+      cluster: this.#cluster,
+      administrator: this.#administrator,
+      random: new SeededRandom(plan.seed + 0x51de),
+    });
     this.#faults = new Faults({
       plan,
       scheduler,
@@ -209,6 +220,7 @@ class Run {
       administrator: this.#administrator,
       releases: this.#releases,
       auth: this.#auth,
+      sideRequests: this.#sideRequests,
       replacements: this.#replacements,
     });
     for (let number = 0; number < plan.clientsCount; number++) {
@@ -224,6 +236,15 @@ class Run {
     for (let count = 0; count < plan.readersCount; count++) {
       this.#clients.push(this.#reader(this.#clients.length, random()));
     }
+    if (plan.hasLeaseGuest === true) this.#clients.push(this.#guest(random()));
+  }
+
+  #guest(random: SeededRandom): SimulatedClient {
+    return this.#client(GUEST_CLIENT, random, {
+      workload: leaseGuestWorkload(GUEST_CLIENT, this.#cluster, random),
+      credentials: this.#auth.credentials(GUEST_CLIENT),
+      meanThinkMs: 40,
+    });
   }
 
   #reader(number: number, random: SeededRandom): SimulatedClient {
@@ -277,6 +298,7 @@ class Run {
     if (this.#hasReleases) this.#releases.begin();
     if (plan.auth !== null) {
       this.#auth.begin(plan.clientsCount, plan.auth, new SeededRandom(plan.seed + 1));
+      if (plan.hasLeaseGuest === true) this.#auth.addGuest(GUEST_CLIENT);
       // Clients that start before the setup finishes run without auth.
       const untilMs = plan.auth.isOnFromStart ? plan.durationMs / 2 : 0;
       await this.#until(untilMs, () => this.#auth.isIdle);
@@ -284,7 +306,9 @@ class Run {
     for (const client of this.#clients) client.start();
     // The holder has no credentials.
     if (plan.auth === null) this.#leaseHolder.start();
+    if (plan.sideRequestsMs !== undefined) this.#sideRequests.start(plan.sideRequestsMs);
     await this.#simulate(plan.durationMs);
+    this.#sideRequests.stop();
     this.#faults.end();
     this.#releases.pause();
     if (!this.#isFinished) await this.#requireProgress();
@@ -478,6 +502,7 @@ class Run {
     for (const one of this.#present()) {
       const { store } = one.member!;
       this.#authStates?.compare(one.name, store);
+      this.#states.compare(one.name, store);
       try {
         // Pass revision 0, because specifying the compaction revision explicitly yields a hash that
         // changes after a restart.
@@ -601,6 +626,7 @@ class Run {
     this.#changes.opened(member);
     this.#writes.follow(member.member!, member.life!.node!);
     this.#applied.follow(member.name, store);
+    this.#states.follow(member.name, store);
     this.#versions.follow(member, store);
     this.#authStates?.follow(member.name, store);
     const expected = this.#expected?.get(member.name);
@@ -657,11 +683,11 @@ class Run {
       violations.push(...violationsText(report.violations).split("\n"));
     }
     if (this.#authStates !== null) {
-      const userOf = (client: number): string | null =>
-        client === PROBE_CLIENT ? null : AuthOperator.userOf(client % plan.clientsCount);
-      violations.push(
-        ...checkClientPermissions(history.operations, this.#authStates.states, userOf),
-      );
+      const userOf = (client: number): string | null => {
+        if (client === PROBE_CLIENT) return null;
+        return AuthOperator.userOf(client === GUEST_CLIENT ? client : client % plan.clientsCount);
+      };
+      violations.push(...checkClientPermissions(history.operations, this.#authStates, userOf));
     }
     const outcomes = { done: 0, rejected: 0, unknown: 0 };
     for (const { outcome } of history.operations) {
@@ -682,6 +708,7 @@ class Run {
         renewals: this.#leaseDeadlines.acknowledgedCount,
         revisions: log?.toRevision ?? 0,
         elections: this.#invariants.elections,
+        sideRequests: this.#sideRequests.succeededCount,
         resubmitted: this.#writes.resubmittedCount,
         starts: counts.starts,
         crashes: counts.crashes,
