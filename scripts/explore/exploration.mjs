@@ -2,7 +2,8 @@
 
 /**
  * Replays the known failures, and then runs new seeds until `durationMs` has passed.
- * @param options.known - the batches that failed earlier, as `{ name, seeds }`.
+ * @param options.known - the batches that failed earlier, as `{ name, seeds }`. Those of a search with
+ *   `isClearedByHand` remain failures.
  * @param options.run - runs a batch, and resolves with `passed`, `failed` or `skipped`.
  * @param options.save - receives all unresolved failures whenever they change.
  */
@@ -11,7 +12,8 @@ export async function explore({ searches, known, durationMs, jobs, nowMs, random
   const totals = searches.map((search) => ({ search, passedCount: 0, spentMs: 0, state: "idle" }));
   for (const batch of known) {
     const search = searches.find(({ name }) => name === batch.name);
-    if (search === undefined || (await run(search, batch.seeds)) !== "passed") continue;
+    if (search === undefined || search.isClearedByHand) continue;
+    if ((await run(search, batch.seeds)) !== "passed") continue;
     failures.delete(batch);
     save([...failures]);
   }

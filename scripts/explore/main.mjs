@@ -20,7 +20,8 @@ every search must pass a seed.
 
   --minutes N      start no further seeds after this time (default: 10)
   --jobs N         the number of concurrent searches (default: 2)
-  --failures FILE  keep failing seeds in FILE, and replay them in each run until they pass
+  --failures FILE  keep failing seeds in FILE, and replay them in each run until they pass. A
+                   replay of crash-cycles can pass by chance, so remove its seeds by hand
 
 Searches: ${SEARCHES.map(({ name }) => name).join(", ")}`;
 
@@ -94,8 +95,12 @@ for (const { search, passedCount, spentMs, state } of totals) {
   const result = spentMs === 0 ? "not run" : state === "skipped" ? state : passedCount;
   console.log(`  ${search.name.padEnd(15)} ${result}`);
 }
-for (const { name, seeds } of failures)
-  console.log(`Failed: ${replayCommand(searchOf(name), seeds)}`);
+for (const { name, seeds } of failures) {
+  const search = searchOf(name);
+  console.log(`Failed: ${replayCommand(search, seeds)}`);
+  if (search.isClearedByHand && options.path)
+    console.log(`  Once the cause is fixed, remove ${name} ${seeds} from ${options.path}`);
+}
 const passing = totals.filter(({ passedCount }) => passedCount > 0);
 const isIncomplete = passing.length < (process.env.CI ? totals.length : 1);
 if (isIncomplete) console.error("npm run explore: not every search has passed a seed");

@@ -14,6 +14,7 @@ const TABLE = [
   ["cluster", 8, 40, `${SIM}/many-seeds.integration`, "every guarantee"],
   ["long-faults", 6, 10, `${SIM}/many-seeds.integration`, "long faults"],
   ["backups", 6, 20, "features/backup/src/simulation.integration", "many seeds"],
+  ["backup-denials", 2, 10, "features/backup/src/simulation", "denied different objects"],
   ["raft", 2, 200, "core/raft/src/testing/random-run"],
   ["recovery", 2, 10, `${SIM}/recovery-drill.integration`],
   ["repair", 3, 10, `${REPAIR}/drill.integration`],
@@ -26,10 +27,22 @@ const TABLE = [
   ["watch-follower", 0.5, 100, `${STORE}/watch/watch-store`, "seed"],
   ["proxy-watch", 1, 100, "commands/proxy/src/watch/watch-pairs"],
   ["lease", 0.5, 100, `${STORE}/lease/lessor`, "seed"],
+  ["crash-cycles", 2, 2, `${END_TO_END}/durability/durability.integration`, "kills under load"],
   ["go-v3", 4, 1, `${END_TO_END}/differential/random-requests.integration`],
   ["go-v2", 2, 1, `${END_TO_END}/v2/differential.integration`],
 ];
 
+/** These kill real processes at random moments, so a replay of a failure can pass by chance. */
+const CLEARED_BY_HAND = ["crash-cycles"];
+
 export const SEARCHES = TABLE.map(([name, weight, seedsCount, stem, pattern]) => {
-  return { name, weight, seedsCount, file: join(packagesFolder, `${stem}.test.ts`), pattern };
+  const file = join(packagesFolder, `${stem}.test.ts`);
+  return {
+    name,
+    weight,
+    seedsCount,
+    file,
+    pattern,
+    isClearedByHand: CLEARED_BY_HAND.includes(name),
+  };
 });

@@ -8,6 +8,7 @@ import assert from "node:assert/strict";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { testSeeds } from "@kvorum/base/testing";
 import { IS_DRILL, serverUnderTest, TemporaryDirectory } from "@kvorum/testkit";
 import { runCrashCycles } from "./crash-cycles.ts";
 import { DurabilityError } from "./ledger.ts";
@@ -19,18 +20,18 @@ const cycles = Number(process.env["KVORUM_CRASH_CYCLES"] ?? (IS_DRILL ? 60 : 10)
 
 test(`a member upholds all guarantees over ${cycles} kills under load`, { skip }, async () => {
   assert.ok(typeof server !== "string");
-  const lane = (seed: number, share: number) =>
+  const seeds = testSeeds("2");
+  const share = Math.ceil(cycles / 2);
+  const lane = (seed: number) =>
     runCrashCycles({ command: server, seed, cycles: share, writers: 16 });
-  const half = Math.ceil(cycles / 2);
-  const results = await Promise.all([lane(1, half), lane(2, cycles - half)]);
-  let done = 0;
   let acknowledged = 0;
-  for (const result of results) {
-    done += result.cycles;
-    acknowledged += result.acknowledged;
+  for (let i = 0; i < seeds.length; i += 2) {
+    for (const result of await Promise.all(seeds.slice(i, i + 2).map(lane))) {
+      assert.equal(result.cycles, share);
+      acknowledged += result.acknowledged;
+    }
   }
-  assert.equal(done, cycles);
-  assert.ok(acknowledged > 10 * cycles);
+  assert.ok(acknowledged > 10 * share * seeds.length);
 });
 
 test("the harness detects a member that lost a cycle's writes", { skip }, async () => {

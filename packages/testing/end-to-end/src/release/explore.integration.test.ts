@@ -18,7 +18,7 @@ async function simulate(outcomeOf: (name: string, seeds: string) => string, know
   const { totals, failures } = await explore({
     searches: [
       { name: "a", weight: 3, seedsCount: 10 },
-      { name: "b", weight: 1, seedsCount: 1 },
+      { name: "b", weight: 1, seedsCount: 1, isClearedByHand: true },
     ],
     known,
     durationMs: 8,
@@ -51,6 +51,11 @@ test("a failure stays until its own seeds pass", async () => {
   for (const outcome of ["failed", "skipped"])
     assert.deepEqual((await simulate(only(outcome), failures)).failures, failures);
   assert.deepEqual((await simulate(only("passed"), failures)).failures, []);
+});
+
+test("a failure of real processes stays even if its seeds pass", async () => {
+  const known = [{ name: "b", seeds: "5-5" }];
+  assert.deepEqual((await simulate(() => "passed", known)).failures, known);
 });
 
 for (const [body, expected, timeoutMs = HANG_LIMIT_MS] of [
