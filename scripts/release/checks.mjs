@@ -1,6 +1,6 @@
 // npm run release:check: runs the checks that precede a release, on the release's Node.js.
 // A check that has passed on the same code is not repeated, so an interrupted run can resume, and a
-// change to the manual or to a test repeats only the checks that read it.
+// change to the manual, a test or a harness repeats only the checks that read it.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -9,6 +9,8 @@ import { repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit
 const load = (name: string) => import(pathToFileURL(join(repositoryRoot, "scripts", name)).href);
 const { treeKey } = await load("release/tree-key.mjs");
 const { releaseChecks } = await load("release/check-list.mjs");
+const { isHarness, PROGRAMS } = await load("release/harnesses.mjs");
+const { dependenciesOf, readModules } = await load("release/module-graph.mjs");
 const { runInOrder } = await load("release/check-order.mjs");
 const { selectTests } = await load("test-selection.mjs");
 
@@ -24,7 +26,11 @@ test("a release check's key ignores documentation and tests, except those that i
     execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test@example.com", ...args], {
       cwd,
     });
-  const check = { pages: ["README.md"], tests: [join(cwd, "packages/a/b/src/own.test.ts")] };
+  const check = {
+    pages: ["README.md"],
+    tests: [join(cwd, "packages/a/b/src/own.test.ts")],
+    omitted: [join(cwd, "packages/a/b/src/testing/foreign.ts")],
+  };
   const commit = (path: string, text: string): string[] => {
     mkdirSync(dirname(join(cwd, path)), { recursive: true });
     writeFileSync(join(cwd, path), text);
@@ -44,6 +50,7 @@ test("a release check's key ignores documentation and tests, except those that i
     ["packages/a/b/src/own.test.ts", "edited", [false, true]],
     ["packages/a/b/src/other.drill.test.ts", "", [false, false]],
     ["packages/a/b/src/testing/fixture.ts", "", [true, true]],
+    ["packages/a/b/src/testing/foreign.ts", "", [true, false]],
     ["packages/a/b/testdata/src/input.test.ts", "", [true, true]],
     ["examples/src/lock.test.ts", "", [true, true]],
     ["package-lock.json", "", [true, true]],
@@ -84,6 +91,62 @@ test("the release checks run each test file once, and always those that read the
     .map(stemOf);
   for (const stem of ["documents", "manual", "readme", "report"])
     assert.ok(repeated.includes(stem), stem);
+});
+
+test("a change to a harness repeats only the checks that load it, and CI", () => {
+  const keyed = Object.keys(CHECKS).filter((name) => !CHECKS[name].always);
+  const repeated = (path: string): string[] => {
+    const file = join(repositoryRoot, "packages", path);
+    assert.ok(existsSync(file), file);
+    return keyed.filter((name) => CHECKS[name].omitted?.includes(file) !== true);
+  };
+  const endToEnd = (path: string) => repeated(`testing/end-to-end/src/${path}`);
+  assert.deepEqual(endToEnd("virtual-machine/main.ts"), ["ci", "vm"]);
+  assert.deepEqual(endToEnd("aging/main.ts"), ["ci", "drills"]);
+  assert.deepEqual(endToEnd("fault-matrix/worker/main.ts"), ["ci", "faults"]);
+  assert.deepEqual(endToEnd("compatibility/gate.ts"), [
+    "ci",
+    "compat",
+    "capacity",
+    "capacity-0.4.0",
+  ]);
+  assert.ok(endToEnd("cluster/overlapping-faults.ts").includes("overlap"));
+  assert.deepEqual(repeated("testing/sim/src/run/seeds-thread.ts"), ["explore", "ci", "soak"]);
+  for (const [path, reason] of [
+    ["core/raft/src/core.ts", "product code"],
+    ["testing/test-server/src/main.ts", "a published package"],
+    ["testing/testkit/src/features/test-member.ts", "a script loads it"],
+    ["testing/end-to-end/src/v2/main.ts", "no check loads it"],
+    ["testing/end-to-end/testdata/all-recipes.mjs", "data"],
+  ] as const) {
+    assert.deepEqual(repeated(path), keyed, reason);
+  }
+});
+
+test("a module depends on the programs that it starts by path", () => {
+  const file = join(repositoryRoot, "packages/a/b/src/c/run.ts");
+  for (const text of [
+    'fork(new URL("worker/main.js", import.meta.url))',
+    'new Worker(new URL("./worker/main.js", import.meta.url))',
+    'join(repositoryRoot, "packages/a/b/dist/c/worker/main.js")',
+    'node "$ROOT/packages/a/b/dist/c/worker/main.js" --help',
+  ]) {
+    assert.deepEqual(dependenciesOf(file, text), [join(dirname(file), "worker/main.ts")], text);
+  }
+});
+
+test("every harness's main.ts declares its checks in scripts/release/harnesses.mjs", () => {
+  const files: string[] = [...readModules().keys()];
+  const programs = files.filter((file) => basename(file) === "main.ts" && isHarness(file));
+  assert.deepEqual(new Set(PROGRAMS.keys()), new Set(programs));
+  const withoutTests = Object.keys(CHECKS).filter((name) => !CHECKS[name].tests && name !== "lint");
+  const declared = new Set<string>([...PROGRAMS.values()].flat());
+  for (const name of declared) assert.ok(name in CHECKS, `unknown check ${name}`);
+  for (const name of withoutTests) assert.ok(declared.has(name), `${name} starts no program`);
+});
+
+test("explore runs right after lint", () => {
+  assert.deepEqual(Object.keys(CHECKS).slice(0, 2), ["lint", "explore"]);
 });
 
 test("the seeds of the overlapping faults depend on the key", () => {
