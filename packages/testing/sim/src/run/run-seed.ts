@@ -384,12 +384,24 @@ class Run {
     this.#cluster.start(member);
   }
 
+  /**
+   * If the leader is not among the healed members, only some of them may reach it. The others cannot
+   * serve a write, and a series of attempts at those would use up the time limit by chance.
+   */
+  #probedMembers(): SimulatedMember[] {
+    const cluster = this.#cluster;
+    const leader = cluster.leader();
+    const healed = cluster.serving().filter((member) => this.#usable!.has(member));
+    const connected = healed.filter((member) => leader === null || !cluster.isCut(member, leader));
+    return connected.length > 0 ? connected : healed;
+  }
+
   #probe(random: SeededRandom, attempt: number, state: { isDone: boolean }): void {
     if (state.isDone || this.#isFinished) return;
     const again = (delayMs: number): void => {
       this.#scheduler.after(delayMs, () => this.#probe(random, attempt + 1, state));
     };
-    const members = this.#cluster.serving().filter((member) => this.#usable!.has(member));
+    const members = this.#probedMembers();
     const member = members.length === 0 ? null : random.pick(members);
     const connection = member === null ? null : this.#cluster.connect(member);
     if (member === null || connection === null) {
