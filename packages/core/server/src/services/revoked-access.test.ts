@@ -316,3 +316,13 @@ test("Observe withholds leaders from a user without the permission, and then fai
   await fixture.pass(WATCH_PERMISSION_GRACE_MS);
   assert.deepEqual([call.messages.length, call.errorText], [1, DENIED]);
 });
+
+test("a withheld watch resumes when auth is disabled", async () => {
+  const fixture = new Fixture();
+  const call = await fixture.watch();
+  fixture.revoke();
+  fixture.put("a");
+  fixture.apply(AuthField.DISABLE);
+  await fixture.pass(WATCH_PERMISSION_GRACE_MS);
+  assert.deepEqual([call.status, valuesOf(call)], [null, ["a"]]);
+});
