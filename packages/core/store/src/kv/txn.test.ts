@@ -132,6 +132,7 @@ test("checkTxn() rejects a put that keeps part of a key after an open-ended dele
     const fromB = del("b", "\0");
     for (const list of [
       [fromB, keep("b")],
+      [nested({ success: [del("1", "\0")] }), keep("2")],
       [del("\0", "\0"), keep("a")],
       [fromB, del("x", "\0"), keep("c")],
       [del("x", "\0"), fromB, keep("c")],
@@ -144,7 +145,7 @@ test("checkTxn() rejects a put that keeps part of a key after an open-ended dele
     }
     for (const list of [
       [fromB, keep("a")],
-      [keep("c"), fromB],
+      [keep("1"), keep("c"), fromB],
       [del("a", "b"), keep("c")],
       [nested({ success: [fromB], failure: [keep("c")] })],
     ])
