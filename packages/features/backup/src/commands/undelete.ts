@@ -127,8 +127,7 @@ async function withSnapshotFile(session: Session, path: string, body: Body): Pro
       const { store } = await source.state();
       return body({
         ...storedPast(store, `revision ${store.revision} of ${path}`),
-        caveat:
-          "A snapshot file has no cluster ID, so it cannot be checked that it is from this cluster.",
+        caveat: "The file's cluster cannot be checked, because a snapshot file has no cluster ID.",
       });
     });
   } catch (error) {

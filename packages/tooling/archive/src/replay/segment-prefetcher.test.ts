@@ -34,9 +34,9 @@ test("the count and the total size of the fetched segments are bounded", () => {
     [2 * PREFETCH_BYTES, 1],
   ] as const) {
     const { prefetcher, requested } = prefetcherOf(singles, sizeBytes);
-    void prefetcher.fetch(0, Infinity);
+    void prefetcher.read(0, Infinity);
     assert.equal(requested.length, count);
-    void prefetcher.fetch(1, Infinity);
+    void prefetcher.read(1, Infinity);
     assert.equal(requested.length, count + 1);
   }
 });
@@ -48,7 +48,7 @@ test("segments that are redundant or follow a gap are not fetched", () => {
     [4, 6],
     [8, 9],
   ]);
-  void prefetcher.fetch(0, Infinity);
+  void prefetcher.read(0, Infinity);
   assert.deepEqual(requested, ["1-4", "4-6"]);
 });
 
@@ -58,8 +58,8 @@ test("a later segment neither delays nor fails an earlier one", async () => {
     if (name === "1-1") return Promise.resolve(first);
     return name === "2-2" ? Promise.reject(new Error("503")) : new Promise(() => {});
   });
-  assert.equal(await prefetcher.fetch(0, Infinity), first);
+  assert.equal(await prefetcher.read(0, Infinity), first);
   // An unhandled rejection would fail the test here.
   await setImmediate();
-  await assert.rejects(prefetcher.fetch(1, Infinity), /503/);
+  await assert.rejects(prefetcher.read(1, Infinity), /503/);
 });

@@ -27,7 +27,7 @@ export class SegmentPrefetcher {
    * segment that the replay can do without, because a stalled read could delay the others.
    * @param neededIndex - the replay is certain to need the log up to this index.
    */
-  fetch(position: number, neededIndex: number): Promise<Segment> {
+  read(position: number, neededIndex: number): Promise<Segment> {
     const current = this.#segments[position]!;
     const result = this.#start(current.name);
     const pending = new Map<string, Promise<Segment>>();
@@ -48,7 +48,7 @@ export class SegmentPrefetcher {
   #start(name: string): Promise<Segment> {
     const segment = this.#pending.get(name) ?? this.#archive.segment(name);
     segment.catch(() => {
-      // `fetch` returns the error if the replay reaches this segment.
+      // `read` returns the error if the replay reaches this segment.
     });
     return segment;
   }
