@@ -36,6 +36,11 @@ async function rewritten(text: string, change: Change, rewrite = rewrites["updat
   return await store.get("k");
 }
 
+const swapNumbers: Change = (list) => {
+  [list[0].n, list[1].n] = [list[1].n, list[0].n];
+  return list;
+};
+
 for (const [name, rewrite] of Object.entries(rewrites)) {
   test(`${name} keeps the digits of large integers, or fails if they are ambiguous`, async () => {
     for (const [before, change, after] of [
@@ -51,6 +56,20 @@ for (const [name, rewrite] of Object.entries(rewrites)) {
       ["[A,B,C]", (v) => v.slice(1), null],
       ['{"a":A,"b":B}', (v) => ({ c: v.b }), null],
       ["[[A,1],[B,2]]", ([a, b]) => [[a[0], 2], b], null],
+      // The callback keeps the objects.
+      ['[{"i":A,"n":1},{"i":B,"n":2}]', swapNumbers, '[{"i":A,"n":2},{"i":B,"n":1}]'],
+      [
+        '{"x":[{"i":A}],"y":[{"i":B}]}',
+        (v) => ({ x: [...v.x, ...v.y] }),
+        '{"x":[{"i":A},{"i":B}]}',
+      ],
+      ['{"x":{"i":A},"y":{"i":B}}', (v) => ({ x: v.y }), '{"x":{"i":B}}'],
+      ['{"i":A,"j":-B}', (v) => Object.assign(v, { i: v.j }), '{"i":-B,"j":-B}'],
+      // The callback copies the objects.
+      ['[{"i":A},{"i":B}]', ([a, b]) => [{ ...a, n: 1 }, b], '[{"i":A,"n":1},{"i":B}]'],
+      ['[{"i":A},{"i":B}]', ([a, b]) => [b, { ...a, n: 1 }], null],
+      ['[{"i":A},{"i":B}]', (v) => v.map((one: object) => ({ ...one, n: 1 })), null],
+      ['{"x":[{"i":A}],"y":{"i":B}}', (v) => ({ x: [...v.x, { ...v.y }] }), null],
     ] satisfies [string, Change, string | null][]) {
       const expected = after && spell(after);
       assert.equal(await rewritten(spell(before), change, rewrite), expected, before);
@@ -68,6 +87,18 @@ test("a validated view keeps large integers, and a key's own value takes precede
     for (const key of ["a", "b"]) await view.put(key, [await view.get(key)]);
   });
   assert.deepEqual([await store.get("a"), await store.get("b")], [spell("[A]"), spell("[B]")]);
+});
+
+test("a record keeps its digits if it replaces another key's, and if it is read back", async () => {
+  const { store } = new SmallEtcd().connect();
+  await store.put("a", spell('{"id":A}'));
+  await store.put("b", spell('{"id":B}'));
+  await store.json<object>().atomically(async (view) => {
+    await view.get("a");
+    await view.put("a", (await view.get("b"))!);
+    await view.put("a", { ...(await view.get("a")), n: 1 });
+  });
+  assert.equal(await store.get("a"), spell('{"id":B,"n":1}'));
 });
 
 test("update() takes the digits from the value that it read after a conflict", async () => {
@@ -98,7 +129,7 @@ function randomValue(random: SeededRandom, depth: number, labels: { next: number
  * earlier content of another one, which would be the same as swapping their integers.
  */
 function edit(value: unknown, random: SeededRandom): unknown {
-  if (typeof value !== "object" || value === null) return value;
+  if (typeof value !== "object" || value === null || random.chance(1, 6)) return value;
   const isEdited = random.chance(1, 4);
   if (!Array.isArray(value)) {
     const fields = Object.entries(value).map(([name, field]) => [name, edit(field, random)]);
