@@ -17,6 +17,7 @@ test("a misspelling that would change the request is rejected", () => {
     ["auth/user/add", '{"name":"a","options":{"No-Password":true}}', /did you mean "no_password"/],
     ["auth/role/grant", '{"perm":{"permType":"write"}}', /one of READ, WRITE, READWRITE/],
     ["maintenance/alarm", '{"action":"DISARM"}', /action must be one of/],
+    ["auth/user/add", '{"name":12345678901234567890}', /invalid value for string/],
     ["maintenance/alarm", "[]", /unexpected token/],
     ["maintenance/alarm", "{", /not valid JSON/],
   ] as const)

@@ -4,15 +4,11 @@ import { badRequest, Problem, parseJsonBody } from "@kvorum/feature-kit";
 import type { FieldDescriptor, MessageDescriptor } from "@kvorum/proto";
 import { jsonToProto } from "@kvorum/server-core/extension";
 
-/** Matches strings too, so that digits inside a string are not taken for a number. */
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-const LONG_INTEGER = /^-?\d{16,}$/;
-
 /** @throws Problem if the body is invalid, or has a misspelling that would change the request. */
 export function encodeRpcBody(message: MessageDescriptor, body: Buffer): Uint8Array {
   try {
-    const json = body.length === 0 ? {} : parseExactly(body);
-    const request = jsonToProto(message, Buffer.from(JSON.stringify(json)));
+    const json = body.length === 0 ? {} : parseJsonBody(body);
+    const request = encodeExactly(message, body, json);
     rejectMisspellings(message, json);
     return request;
   } catch (error) {
@@ -20,15 +16,14 @@ export function encodeRpcBody(message: MessageDescriptor, body: Buffer): Uint8Ar
   }
 }
 
-/** JSON.parse() rounds a 64-bit ID. The gateway's JSON also accepts an integer as a string. */
-function parseExactly(body: Buffer): unknown {
-  // The regular expression takes linear time only on valid JSON.
-  const rounded = parseJsonBody(body);
-  const text = body.toString();
-  const quoted = text.replace(STRING_OR_NUMBER, (token) =>
-    LONG_INTEGER.test(token) ? `"${token}"` : token,
-  );
-  return quoted === text ? rounded : parseJsonBody(Buffer.from(quoted));
+/** Prefers the body's own text, because JSON.parse() has rounded the 64-bit IDs in `json`. */
+function encodeExactly(message: MessageDescriptor, body: Buffer, json: unknown): Uint8Array {
+  try {
+    return jsonToProto(message, Buffer.from(body.toString().trim() || "{}"));
+  } catch {
+    // Unlike the gateway, /rpc accepts a repeated field. Any other error is thrown again here.
+    return jsonToProto(message, Buffer.from(JSON.stringify(json)));
+  }
 }
 
 const withoutCaseAndPunctuation = (name: string): string =>
