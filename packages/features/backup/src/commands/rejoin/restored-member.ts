@@ -47,13 +47,13 @@ export async function findRestoredMember(
       );
     if (entry.clientURLs.length > 0) {
       throw rejection(
-        `${local.name} has already run in the cluster at ${url}, and must not vote without its log. If it has lost its data, replace the member.`,
+        `${local.name} has already run in the cluster at ${url}, and must not vote without its log. If it still has that data, start it without rejoining. If it has lost its data, replace the member.`,
       );
     }
   };
   const ids = members.map(({ ID }) => ID);
   if (clusterId === deriveClusterId(ids, sha1))
-    throw rejection(`the cluster at ${peer} was not restored by 'kvorum backup restore'`);
+    throw rejection(`the cluster at ${peer} was not restored by 'kvorum backup restore'; check that --peer is the restored member`);
   check(peer, found);
   const views = await Promise.all(members.map(({ peerURLs }) => viewOf(peers, peerURLs)));
   for (const [i, view] of views.entries()) {
