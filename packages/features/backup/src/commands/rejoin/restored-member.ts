@@ -53,7 +53,9 @@ export async function findRestoredMember(
   };
   const ids = members.map(({ ID }) => ID);
   if (clusterId === deriveClusterId(ids, sha1))
-    throw rejection(`the cluster at ${peer} was not restored by 'kvorum backup restore'; check that --peer is the restored member`);
+    throw rejection(
+      `the cluster at ${peer} was not restored by 'kvorum backup restore'; check that --peer is the restored member`,
+    );
   check(peer, found);
   const views = await Promise.all(members.map(({ peerURLs }) => viewOf(peers, peerURLs)));
   for (const [i, view] of views.entries()) {
