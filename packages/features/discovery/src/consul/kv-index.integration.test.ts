@@ -31,11 +31,11 @@ test("compactions keep the index of an unchanged folder, and hide no deletion", 
       const first = await poll(0);
       const missing = (await send(0, "GET kv/missing")).index;
       const second = await compact();
-      assert.deepEqual([await poll(0), await poll(0, first)], [first, first]);
-      assert.equal((await send(0, "GET kv/missing")).index, missing);
+      assert.deepEqual([await poll(0), await poll(0, first)], [second, first]);
+      assert.equal((await send(0, `GET kv/missing?wait=1ms&index=${missing}`)).index, missing);
 
       // The other member has not read the folder before, so the index advances once.
-      assert.equal(await poll(1, first), second);
+      assert.deepEqual([await poll(1, first), await poll(1)], [second, second]);
       for (const member of [0, 1, 0, 1]) {
         await compact();
         assert.equal(await poll(member, second), second);

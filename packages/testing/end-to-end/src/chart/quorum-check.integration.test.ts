@@ -26,7 +26,8 @@ const SHORT_CASES: Record<string, Case> = {
   "the first pod is down": {
     pods: "-++",
     mayReadPods: true,
-    error: /restart etcd-2.*Not ready: etcd-0\..*skipQuorumCheck=2/,
+    error:
+      /restart etcd-2.*Not ready: etcd-0\..*skipQuorumCheck=2.*Repair a pod through an upgrade/,
   },
   "the pods cannot be read": { pods: "-++", error: /set skipQuorumCheck=true/ },
   "the override is for this revision": { pods: "-++", values: { skipQuorumCheck: 2 } },
