@@ -66,6 +66,21 @@ for (const [name, rewrite] of Object.entries(rewrites)) {
       ['{"x":{"i":A},"y":{"i":B}}', (v) => ({ x: v.y }), '{"x":{"i":B}}'],
       ['{"i":A,"j":-B}', (v) => Object.assign(v, { i: v.j }), '{"i":-B,"j":-B}'],
       // The callback copies the objects.
+      ["9007199254740993", (id) => ({ id }), '{"id":9007199254740993}'],
+      ['[{"a":A,"b":B}]', ([v]) => [0, { ...v, n: 1 }], '[0,{"a":A,"b":B,"n":1}]'],
+      [
+        '[{"i":A},{"i":A},{"j":B}]',
+        ([a, b]) => [
+          { ...a, n: 1 },
+          { ...b, n: 2 },
+        ],
+        '[{"i":A,"n":1},{"i":A,"n":2}]',
+      ],
+      [
+        '[{"i":A},{"i":B},{"i":C}]',
+        ([a, b, c]) => [a, { ...b, n: 1 }, c],
+        '[{"i":A},{"i":B,"n":1},{"i":C}]',
+      ],
       ['[{"i":A},{"i":B}]', ([a, b]) => [{ ...a, n: 1 }, b], '[{"i":A,"n":1},{"i":B}]'],
       ['[{"i":A},{"i":B}]', ([a, b]) => [b, { ...a, n: 1 }], null],
       ['[{"i":A},{"i":B}]', (v) => v.map((one: object) => ({ ...one, n: 1 })), null],
@@ -84,7 +99,9 @@ test("a validated view keeps large integers, and a key's own value takes precede
   await store.put("a", spell("A"));
   await store.put("b", spell("B"));
   await store.json().atomically(async (view) => {
-    for (const key of ["a", "b"]) await view.put(key, [await view.get(key)]);
+    const [a, b] = [await view.get("a"), await view.get("b")];
+    await view.put("a", [a]);
+    await view.put("b", [b]);
   });
   assert.deepEqual([await store.get("a"), await store.get("b")], [spell("[A]"), spell("[B]")]);
 });
