@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { repositoryRoot } from "@kvorum/base/testing";
 import { decideAdmission, type HttpMessage } from "./admission.ts";
 
 const KIB = 1 << 10;
@@ -57,6 +59,6 @@ for (const row of TABLE.trim().split("\n").slice(2)) {
 }
 
 test("the manual has the same table", () => {
-  const page = new URL("../../../../../docs/reference/capacity.md", import.meta.url);
+  const page = join(repositoryRoot, "docs/reference/capacity.md");
   assert.ok(readFileSync(page, "utf8").includes(TABLE));
 });
