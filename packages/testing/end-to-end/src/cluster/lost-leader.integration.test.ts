@@ -67,7 +67,8 @@ async function increment(member: ClusterMember, key: string, signal: AbortSignal
   return counter;
 }
 
-for (const isMixed of [false, true]) {
+// Building the old release takes much longer than the test.
+for (const isMixed of IS_DRILL ? [false, true] : [false]) {
   test(`counters stay exact through lost leaders${isMixed ? ", alongside 0.9.0" : ""}`, {
     skip: isMixed && skipWithoutRelease(WITHOUT_BOUND_WRITES),
   }, async (t) => {
