@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { ObjectError } from "../errors.ts";
 import type { Segment } from "../format/segment.ts";
 import { PREFETCH_BYTES, PREFETCH_SEGMENTS } from "../limits.ts";
 import { SegmentPrefetcher } from "./segment-prefetcher.ts";
@@ -54,12 +55,28 @@ test("segments that are redundant or follow a gap are not fetched", () => {
 
 test("a later segment neither delays nor fails an earlier one", async () => {
   const first = {} as Segment;
+  const corruption = new ObjectError("2-2", "is corrupt");
   const { prefetcher } = prefetcherOf(singles, 1, (name) => {
     if (name === "1-1") return Promise.resolve(first);
-    return name === "2-2" ? Promise.reject(new Error("503")) : new Promise(() => {});
+    return name === "2-2" ? Promise.reject(corruption) : new Promise(() => {});
   });
   assert.equal(await prefetcher.read(0, Infinity), first);
   // An unhandled rejection would fail the test here.
   await setImmediate();
-  await assert.rejects(prefetcher.read(1, Infinity), /503/);
+  await assert.rejects(prefetcher.read(1, Infinity), (error) => error === corruption);
+});
+
+test("a destination that rejects concurrent requests is read one segment at a time", async () => {
+  let activeCount = 0;
+  const { prefetcher, requested } = prefetcherOf(singles, 1, async (name) => {
+    const isThrottled = ++activeCount > 1;
+    await setImmediate();
+    if (name === "3-3") await setImmediate();
+    activeCount--;
+    if (isThrottled || name === "50-50") throw new Error("503");
+    return {} as Segment;
+  });
+  for (let position = 0; position < 49; position++) await prefetcher.read(position, Infinity);
+  await assert.rejects(prefetcher.read(49, Infinity), /503/);
+  assert.equal(requested.length, PREFETCH_SEGMENTS + 50);
 });

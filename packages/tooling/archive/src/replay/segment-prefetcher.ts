@@ -2,13 +2,14 @@
 
 import type { Archive } from "../archive/archive.ts";
 import type { SegmentFile } from "../archive/chains.ts";
+import { ObjectError } from "../errors.ts";
 import type { Segment } from "../format/segment.ts";
 import { PREFETCH_BYTES, PREFETCH_SEGMENTS } from "../limits.ts";
 
 export class SegmentPrefetcher {
   readonly #archive: Pick<Archive, "segment">;
   readonly #segments: readonly SegmentFile[];
-  readonly #maxCount: number;
+  #maxCount: number;
   #pending = new Map<string, Promise<Segment>>();
 
   /** @param segments - sorted by first index. */
@@ -42,7 +43,18 @@ export class SegmentPrefetcher {
       coveredIndex = last;
     }
     this.#pending = pending;
-    return result;
+    return result.catch((error: unknown) => {
+      if (error instanceof ObjectError || this.#maxCount === 1) throw error;
+      return this.#continueSerially(current.name);
+    });
+  }
+
+  /** A destination that throttles concurrent requests may still serve one at a time. */
+  async #continueSerially(name: string): Promise<Segment> {
+    this.#maxCount = 1;
+    await Promise.allSettled(this.#pending.values());
+    this.#pending.clear();
+    return await this.#archive.segment(name);
   }
 
   #start(name: string): Promise<Segment> {
