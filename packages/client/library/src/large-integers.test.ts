@@ -49,6 +49,7 @@ for (const [name, rewrite] of Object.entries(rewrites)) {
       ['{"s":"\\"C","a":A}', (v) => v, '{"s":"\\"C","a":A}'],
       ['{"9":A,"1":B,"__proto__":C}', (v) => v, '{"1":B,"9":A,"__proto__":C}'],
       ["[A,B,C]", (v) => [0, ...v], "[0,A,B,C]"],
+      ["[0,-A]", (v) => v, "[0,-A]"],
       ['[{"a":A,"b":B,"n":1}]', ([v]) => [{ ...v, n: 2 }], '[{"a":A,"b":B,"n":2}]'],
       ["[[A,1],[B,2]]", (v) => v.reverse(), "[[B,2],[A,1]]"],
       ["[[A,1],[A,1],[B,2]]", (v) => v.slice(1), "[[A,1],[B,2]]"],
@@ -100,10 +101,28 @@ test("a validated view keeps large integers, and a key's own value takes precede
   await store.put("b", spell("B"));
   await store.json().atomically(async (view) => {
     const [a, b] = [await view.get("a"), await view.get("b")];
-    await view.put("a", [a]);
-    await view.put("b", [b]);
+    await view.put("a", a);
+    await view.put("b", b);
   });
-  assert.deepEqual([await store.get("a"), await store.get("b")], [spell("[A]"), spell("[B]")]);
+  assert.deepEqual([await store.get("a"), await store.get("b")], [spell("A"), spell("B")]);
+});
+
+test("a number from another key does not get the digits of a close one in the written key", async () => {
+  // biome-ignore lint/suspicious/noExplicitAny: the values are read as JSON
+  const edits: ((a: any, b: any) => unknown)[] = [
+    (a, b) => ({ jobs: [...b.jobs, { ...a.jobs[0], isDone: true }] }),
+    (a, b) => Object.assign(b, { parent: a.jobs[0].id }),
+    (a) => ({ parent: a.jobs[0].id }),
+  ];
+  for (const edit of edits) {
+    const { store } = new SmallEtcd().connect();
+    await store.put("a", spell('{"jobs":[{"id":A}]}'));
+    await store.put("b", spell('{"jobs":[{"id":B}]}'));
+    const moved = store
+      .json()
+      .atomically(async (view) => view.put("b", edit(await view.get("a"), await view.get("b"))));
+    await assert.rejects(moved, ValueError);
+  }
 });
 
 test("a record keeps its digits if it replaces another key's, and if it is read back", async () => {
