@@ -313,6 +313,20 @@ test("an instance without a node is deregistered by its host and ID", async (t) 
   }
 });
 
+test("a deregistration removes no other service's instance with the same host and ID", async (t) => {
+  const { etcd, ok, send } = await startWithConsul(t);
+  const body = { Node: "10.0.0.1", ServiceID: "a" };
+  const keys = ["services/db/a", "services/web/a"];
+  for (const key of keys) await etcd.put(key, '{"address":"10.0.0.1:1"}');
+  assert.equal((await send("PUT catalog/deregister", { body })).status, 409);
+  await etcd.delete(keys[1]!);
+  const Service = { ID: "a", Service: "api", Port: 2 };
+  await ok("PUT catalog/register", { body: { Node: body.Node, Address: body.Node, Service } });
+  for (let attempt = 0; attempt < 2; attempt++) await ok("PUT catalog/deregister", { body });
+  assert.equal((await ok("GET health/service/api")).json.length, 0);
+  assert.equal((await ok("GET health/service/db")).json.length, 1);
+});
+
 test("a recursive delete whose path ends with an empty segment deletes nothing", async (t) => {
   const { ok, send } = await startWithConsul(t);
   await ok("PUT kv/config/a", { body: "1" });
