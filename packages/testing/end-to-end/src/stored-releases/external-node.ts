@@ -24,3 +24,15 @@ export async function readExternalNode(member: MemberProcess): Promise<string> {
   const [{ Node, Service, Checks }] = JSON.parse(await response.text());
   return [Node.Node, Service.ID, Service.Port, Checks[0].Name, Checks[0].Status].join(" ");
 }
+
+/** Starts a stopped member, changes the node's address, and returns the address of its service. */
+export async function moveExternalNode(member: MemberProcess, address: string): Promise<string> {
+  const url = await startWithConsul(member);
+  const body = JSON.stringify({ Node: "rack/n1", Address: address });
+  const moved = await fetch(`${url}/v1/catalog/register`, { method: "PUT", body });
+  assert.ok(moved.ok, await moved.text());
+  const [{ Address, ServiceAddress }] = JSON.parse(
+    await (await fetch(`${url}/v1/catalog/service/db`)).text(),
+  );
+  return ServiceAddress || Address;
+}

@@ -14,7 +14,7 @@ import {
   until,
 } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
-import { readExternalNode } from "./external-node.ts";
+import { moveExternalNode, readExternalNode } from "./external-node.ts";
 import { readFailedHost } from "./failed-host.ts";
 import { ROOT } from "./sample-data.ts";
 import { storedContent } from "./stored-content.ts";
@@ -38,6 +38,17 @@ test("a node with a slash that 0.11.0 registered keeps its name and its check", 
   unpackData(join(RELEASES_FOLDER, "0.11.0/clean.tar.gz"), member);
   assert.equal(await readExternalNode(member), "rack/n1 db-1 5432 power critical");
 });
+
+for (const [release, address] of [
+  ["0.11.0", "127.0.0.1"],
+  ["0.12.0", "127.0.0.2"],
+] as const) {
+  test(`a service that ${release} registered without an address has ${address} after its node moves`, async () => {
+    await using member = await prepareMember(kvorumServer()!);
+    unpackData(join(RELEASES_FOLDER, `${release}/clean.tar.gz`), member);
+    assert.equal(await moveExternalNode(member, "127.0.0.2"), address);
+  });
+}
 
 for (const release of storedReleases()) {
   const folder = join(RELEASES_FOLDER, release);
