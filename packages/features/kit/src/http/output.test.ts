@@ -19,6 +19,26 @@ test("the pages of half-closed clients are built after the others", async () => 
   assert.deepEqual(order, [...running, "first", "second", "half-closed"]);
 });
 
+test("a write that has waited for a page slot does not run if its client has left", async () => {
+  const time = new FakeTime();
+  const shared = new SharedOutputBudget({ clock: time, timers: time }, 1000);
+  const transact = (mayHaveLeft: boolean, writes: boolean) => {
+    const exchange = { mayHaveLeft, onGone() {}, setHeader() {} };
+    const { budget } = new ResponseOutput(exchange as unknown as HttpExchange, shared);
+    const shape = { reads: [], writes, bodyBytes: 0 };
+    return budget.withTransactionSlot(null as never, shape, async () => "ran").catch(String);
+  };
+  const immediate = Array.from({ length: MAX_CONCURRENT_PAGES }, () => transact(true, true));
+  const [left, ...others] = await Promise.all([
+    transact(true, true),
+    transact(false, true),
+    transact(true, false),
+    ...immediate,
+  ]);
+  assert.match(left, /closed the connection/);
+  assert.deepEqual([...new Set(others)], ["ran"]);
+});
+
 test("large responses are encoded one at a time", async () => {
   const time = new FakeTime();
   const shared = new SharedOutputBudget({ clock: time, timers: time }, 1000);

@@ -11,6 +11,11 @@ export class Slots {
     this.#freeCount = count;
   }
 
+  /** Whether the next job would have to wait. */
+  get isFull(): boolean {
+    return this.#freeCount === 0;
+  }
+
   /** The job runs even if its client has left, because other requests may share its result. */
   async run<Result>(
     client: Pick<HttpExchange, "mayHaveLeft">,
