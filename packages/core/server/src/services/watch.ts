@@ -73,6 +73,8 @@ export interface WatchServiceOptions {
   readonly jitter: () => number;
   /** --auth-recheck-watches */
   readonly rechecksWatches?: boolean;
+  /** Overrides the size from which responses are fragmented. Only the simulator sets it. */
+  readonly fragmentBytes?: number | undefined;
 }
 
 /** Implemented by a call that an interceptor observes. */
@@ -182,7 +184,7 @@ class WatchStream {
    * Responses of at least this many bytes are fragmented if the watcher requested fragmentation.
    */
   get fragmentBytes(): number {
-    return this.#member.maxRequestBytes + FRAGMENT_OVERHEAD_BYTES;
+    return this.#options.fragmentBytes ?? this.#member.maxRequestBytes + FRAGMENT_OVERHEAD_BYTES;
   }
 
   /** Whether all watchers can resume elsewhere without a notification that they did not request. */

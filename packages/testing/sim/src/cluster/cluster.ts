@@ -21,7 +21,7 @@ import { Process } from "../environment/process.ts";
 import type { Scheduler } from "../environment/scheduler.ts";
 import type { Trace } from "../environment/trace.ts";
 import { ClientConnection, type WireOptions } from "./calls.ts";
-import { MemberIncarnation } from "./member-incarnation.ts";
+import { MemberIncarnation, type MemberVariant } from "./member-incarnation.ts";
 
 export const CLUSTER_TOKEN = "simulated";
 /** The wall clock at the start of a run: 2026-01-01. */
@@ -52,6 +52,7 @@ export interface ClusterOptions {
    * replicated through the log.
    */
   readonly hasSignedTokens?: boolean;
+  readonly variant?: MemberVariant;
   readonly clockOf: () => ClockSettings;
   readonly timerDelayMs: () => number;
   readonly log: ((member: string, line: string) => void) | null;
@@ -242,6 +243,8 @@ export class SimulatedCluster {
       random: new SeededRandom(random.below(2 ** 32)),
       progressNotifyIntervalMs: this.#options.progressNotifyIntervalMs,
       hasSignedTokens: this.#options.hasSignedTokens ?? false,
+      variant: this.#options.variant ?? {},
+      isRestart: member.incarnationsCount > 1,
       log: log === null ? null : (line) => log(member.name, line),
       failed: (error) => this.#failed(member, life.current!, error),
       removed: () => this.#left(member, life.current!),

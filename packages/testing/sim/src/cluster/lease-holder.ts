@@ -24,6 +24,8 @@ export interface LeaseHolderOptions {
   readonly cluster: SimulatedCluster;
   readonly random: SeededRandom;
   readonly ttlSeconds: number;
+  /** The length of an occasional pause between two renewals. Defaults to 0. */
+  readonly pauseMs?: number;
   readonly acknowledged: (renewal: AcknowledgedRenewal) => void;
 }
 
@@ -44,8 +46,9 @@ export class LeaseHolder {
   }
 
   start(): void {
-    const { cluster, random } = this.#options;
-    cluster.scheduler.after(1 + random.below(MAX_INTERVAL_MS), () => {
+    const { cluster, random, pauseMs = 0 } = this.#options;
+    const isPausing = pauseMs > 0 && this.#leaseId !== null && random.chance(1, 5);
+    cluster.scheduler.after(isPausing ? pauseMs : 1 + random.below(MAX_INTERVAL_MS), () => {
       if (this.#isStopped) return;
       this.start();
       const members = cluster.serving();

@@ -34,6 +34,18 @@ import type { ServingIncarnation } from "./calls.ts";
 import { captureNode } from "./node-capture.ts";
 import { checkRedirectedWrites } from "./redirected-writes.ts";
 
+/** Variations that are not among a member's settings. By default, there are none. */
+export interface MemberVariant {
+  /** Whether a restarted member compares its hash with its peers before it serves. */
+  readonly checksBeforeServing?: boolean;
+  /** Whether followers forward lease renewals one by one, as they do to a Go leader. */
+  readonly forwardsSingleRenewals?: boolean;
+  /** The memory that the large reads of a member share. */
+  readonly readsBudgetBytes?: number;
+  /** The size from which watch responses are fragmented. */
+  readonly fragmentBytes?: number;
+}
+
 export interface IncarnationOptions {
   readonly host: Host;
   readonly network: Network;
@@ -45,6 +57,8 @@ export interface IncarnationOptions {
   readonly random: SeededRandom;
   readonly progressNotifyIntervalMs: number;
   readonly hasSignedTokens: boolean;
+  readonly variant: MemberVariant;
+  readonly isRestart: boolean;
   /** Receives each line of the member's log. */
   readonly log: ((line: string) => void) | null;
   /** Called on a fatal member error. In production, the process would exit after such an error. */
@@ -108,7 +122,7 @@ export class MemberIncarnation implements ServingIncarnation {
   }
 
   async #open(): Promise<void> {
-    const { host, network, disk, content, settings, bootstrap, random } = this.options;
+    const { host, network, disk, content, settings, bootstrap, random, variant } = this.options;
     const { process, fileSystem } = this;
     const clock = process;
     const metrics = createServerMetrics(new MetricsRegistry());
@@ -118,6 +132,7 @@ export class MemberIncarnation implements ServingIncarnation {
       host,
       process,
       clusterId: bootstrap.clusterId,
+      forwardsSingleRenewals: variant.forwardsSingleRenewals ?? false,
     });
     this.#requests = peerRequests;
     const { log } = this.options;
@@ -150,7 +165,7 @@ export class MemberIncarnation implements ServingIncarnation {
         hashSeed: random.below(2 ** 32),
         fileSystem,
         engine: content.engine(process, fileSystem),
-        readers: new SimulatedReaders(process),
+        readers: new SimulatedReaders(process, variant.readsBudgetBytes),
         openTransport: ({ memberId }, receiver) => {
           const beforeSend = (): void => disk.point(process, "before send");
           this.transport = new SimulatedTransport({ network, host, process, receiver, beforeSend });
@@ -183,6 +198,7 @@ export class MemberIncarnation implements ServingIncarnation {
       timers: process,
       electionTimeoutMs: settings.electionTimeoutMs,
       progressNotifyIntervalMs: this.options.progressNotifyIntervalMs,
+      fragmentBytes: variant.fragmentBytes,
       jitter: () => random.below(1000) / 1000,
       runSliced: (job, done, failed) => member.jobs.run(job, done, failed),
       passwords: new Passwords(clearPasswords, { clock: process, timers: process }),
@@ -196,6 +212,12 @@ export class MemberIncarnation implements ServingIncarnation {
     // This makes the member reachable by its peers.
     host.station = station;
     this.options.opened(this);
+    if (variant.checksBeforeServing === true && this.options.isRestart) {
+      const difference = await member.checkBeforeServing();
+      process.assertAlive();
+      if (difference !== null) throw new Error(difference);
+      if (this.#isStopping) return;
+    }
     await member.start();
     process.assertAlive();
     this.isPublished = true;

@@ -20,14 +20,22 @@ export class SimulatedPeerRequests implements PeerRequests {
   readonly #host: Host;
   readonly #process: Process;
   readonly #clusterId: bigint;
+  readonly #forwardsSingleRenewals: boolean;
   readonly #open = new Set<() => void>();
   #isClosed = false;
 
-  constructor(options: { network: Network; host: Host; process: Process; clusterId: bigint }) {
+  constructor(options: {
+    network: Network;
+    host: Host;
+    process: Process;
+    clusterId: bigint;
+    forwardsSingleRenewals: boolean;
+  }) {
     this.#network = options.network;
     this.#host = options.host;
     this.#process = options.process;
     this.#clusterId = options.clusterId;
+    this.#forwardsSingleRenewals = options.forwardsSingleRenewals;
   }
 
   members(urls: readonly string[], limits: RequestLimits): Promise<PeerMembership> {
@@ -85,8 +93,10 @@ export class SimulatedPeerRequests implements PeerRequests {
     urls: readonly string[],
     batch: RenewalBatch,
     limits: RequestLimits,
-  ): Promise<readonly number[]> {
-    return this.#request(urls, limits, (services) => services.renewLeases(batch));
+  ): Promise<readonly number[] | null> {
+    return this.#request<readonly number[] | null>(urls, limits, (services) =>
+      this.#forwardsSingleRenewals ? Promise.resolve(null) : services.renewLeases(batch),
+    );
   }
 
   timeToLive(

@@ -12,12 +12,13 @@ const FETCH_MS = 2;
 const MEASURED_BYTES = 200;
 
 export class SimulatedReaders implements RecordReaders {
-  readonly budgetBytes = 512 << 20;
+  readonly budgetBytes: number;
   readonly #timers: Pick<Timers, "after">;
   readonly #pending = new Set<TimerHandle>();
 
-  constructor(timers: Pick<Timers, "after">) {
+  constructor(timers: Pick<Timers, "after">, budgetBytes = 512 << 20) {
     this.#timers = timers;
+    this.budgetBytes = budgetBytes;
   }
 
   tryFetch(backend: Backend, request: FetchRequest, done: (result: FetchResult) => void): boolean {

@@ -67,6 +67,22 @@ export class Administrator {
     });
   }
 
+  /**
+   * Adds a voter whose host starts late, and soon tries to remove it again. A single member has no
+   * quorum in the meantime, and the removal races with the start.
+   */
+  addAndWithdrawVoter(random: SeededRandom): void {
+    if (this.known.length !== 1) return;
+    const host = this.#cluster.addHost();
+    this.#scheduler.after(random.below(1000), () => this.#prepared.push(host));
+    const request = etcdserverpb.encodeMemberAddRequest({ peerURLs: [host.url] });
+    this.#call(`${CLUSTER}/MemberAdd`, request, (response) => {
+      if (response === null) return;
+      const { ID } = etcdserverpb.decodeMemberAddResponse(response).member!;
+      this.#scheduler.after(random.below(600), () => this.removeById(ID));
+    });
+  }
+
   promoteLearners(): void {
     for (const id of this.#ids((member) => member.isLearner)) {
       const request = etcdserverpb.encodeMemberPromoteRequest({ ID: id });

@@ -92,6 +92,9 @@ export class Faults {
       case "failover":
         this.#failover(random);
         break;
+      case "absentVoter":
+        this.#options.administrator.addAndWithdrawVoter(random);
+        break;
       case "membership":
         this.#membership(random);
         break;
@@ -198,8 +201,13 @@ export class Faults {
     if (random.chance(1, 2))
       this.#after(random.below(lagMs), () => sideRequests.writeLarge(leader));
     this.#after(lagMs, () => {
-      if (random.chance(1, 3)) administrator.moveLeader(random);
-      else {
+      if (random.chance(1, 3)) {
+        // A leader that shuts down checkpoints its leases before the transfer.
+        leader.life?.process.deliver(
+          () => void leader.member?.replica.leaseCheckpoints.writeLast(),
+        );
+        administrator.moveLeader(random);
+      } else {
         cluster.crash(leader, random.pick(["exit", "exit", "power"] as const));
         this.#restartLater(leader, random);
       }

@@ -10,6 +10,7 @@
 import { SeededRandom } from "@kvorum/base";
 import { type WorkloadProfile, workloadProfiles } from "@kvorum/testkit";
 import type { CommonSettings } from "../cluster/cluster.ts";
+import type { MemberVariant } from "../cluster/member-incarnation.ts";
 import type { DiskSettings } from "../environment/disk.ts";
 import type { NetworkSettings } from "../environment/network.ts";
 import { type AuthPlan, planAuth } from "./auth-operator.ts";
@@ -51,6 +52,13 @@ export interface Plan {
   readonly sideRequestsMs?: number;
   /** Whether a client with few permissions uses the other clients' leases. Requires `auth`. */
   readonly hasLeaseGuest?: boolean;
+  /** The number of clients of the Lock and Election services. They have no credentials. */
+  readonly contendersCount?: number;
+  /** Whether a client opens more watches than the initial size of a member's tables. */
+  readonly hasManyWatches?: boolean;
+  /** How long the lease holder sometimes stops renewing, so that its lease gets a checkpoint. */
+  readonly holderPauseMs?: number;
+  readonly variant?: MemberVariant;
 }
 
 /**

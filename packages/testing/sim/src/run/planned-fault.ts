@@ -15,9 +15,16 @@ export const faultClasses = [
 
 /**
  * The class of a fault. `version` faults are planned with the members' versions, and `auth` faults
- * with the users. These, `stall` and `failover` faults are planned separately from the other classes.
+ * with the users. These, and `stall`, `failover` and `absentVoter` faults, are planned separately from
+ * the other classes.
  */
-export type FaultClass = (typeof faultClasses)[number] | "version" | "auth" | "stall" | "failover";
+export type FaultClass =
+  | (typeof faultClasses)[number]
+  | "version"
+  | "auth"
+  | "stall"
+  | "failover"
+  | "absentVoter";
 
 export interface PlannedFault {
   readonly atMs: number;

@@ -4,20 +4,29 @@
  * state. Finally, every checker runs on the recorded history. See docs/spec/reliability.md 3 to 5.
  */
 
-import { SeededRandom } from "@kvorum/base";
+import { latin1ToBytes, SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { checkHistory, HistoryRecorder, violationsText, WorkloadClient } from "@kvorum/testkit";
+import {
+  checkHistory,
+  defaultWorkloadPrefix,
+  HistoryRecorder,
+  violationsText,
+  WorkloadClient,
+} from "@kvorum/testkit";
 import { AcknowledgedChanges, type MembershipChange } from "../checks/acknowledged-changes.ts";
 import { AppliedLog } from "../checks/applied-log.ts";
 import { AuthStates } from "../checks/auth-states.ts";
+import { AutomaticCompactions, COMPACTION_CLIENT } from "../checks/automatic-compactions.ts";
 import { checkClientPermissions } from "../checks/client-permissions.ts";
 import { ClusterVersions } from "../checks/cluster-versions.ts";
 import { LeaseDeadlines } from "../checks/lease-deadlines.ts";
+import { checkLockGrants } from "../checks/lock-grants.ts";
 import { checkStoreAgainstLog, RaftInvariants } from "../checks/raft-invariants.ts";
 import { ReplicatedStates } from "../checks/replicated-states.ts";
 import { SubmittedWrites } from "../checks/submitted-writes.ts";
 import { type ClientOptions, SimulatedClient } from "../cluster/client.ts";
 import { SimulatedCluster, type SimulatedMember } from "../cluster/cluster.ts";
+import { Contender, type Grant } from "../cluster/contender.ts";
 import { leaseGuestWorkload } from "../cluster/lease-guest.ts";
 import { LeaseHolder } from "../cluster/lease-holder.ts";
 import { laggingMembers, readWorkload } from "../cluster/readers.ts";
@@ -54,6 +63,8 @@ const PROGRESS_SLACK_MS = 9000;
 const PROBE_TIMEOUT_MS = 1000;
 const PROBE_CLIENT = 1000;
 const GUEST_CLIENT = 100;
+const FIRST_CONTENDER = 200;
+const MANY_WATCHES = 24;
 
 export interface RunOptions {
   readonly onTrace?: TraceReader;
@@ -119,6 +130,10 @@ class Run {
   readonly #writes = new SubmittedWrites((text) => this.#violate(text));
   readonly #states = new ReplicatedStates((text) => this.#violate(text));
   readonly #sideRequests: SideRequests;
+  readonly #contenders: Contender[] = [];
+  readonly #grants: Grant[] = [];
+  /** Null unless the members compact periodically. */
+  readonly #compactions: AutomaticCompactions | null = null;
   readonly #violations: string[] = [];
   /** Members that clients may use. Null means all members, as in the fault phase. */
   #usable: ReadonlySet<SimulatedMember> | null = null;
@@ -157,6 +172,7 @@ class Run {
       },
       progressNotifyIntervalMs: plan.progressNotifyIntervalMs,
       hasSignedTokens: plan.auth?.hasSignedTokens ?? false,
+      variant: plan.variant ?? {},
       clockOf: () => ({
         rate: drawRate(clock, plan.maxClockRate),
         monotonicStartMs: clock.below(1_000_000),
@@ -231,12 +247,45 @@ class Run {
       cluster: this.#cluster,
       random: random(),
       ttlSeconds: plan.leaseTtlSeconds,
+      pauseMs: plan.holderPauseMs ?? 0,
       acknowledged: (renewal) => this.#leaseDeadlines.acknowledged(renewal),
     });
     for (let count = 0; count < plan.readersCount; count++) {
       this.#clients.push(this.#reader(this.#clients.length, random()));
     }
     if (plan.hasLeaseGuest === true) this.#clients.push(this.#guest(random()));
+    for (let count = 0; count < (plan.contendersCount ?? 0); count++) {
+      this.#contenders.push(this.#contender(FIRST_CONTENDER + count, random()));
+    }
+    if (plan.settings.autoCompaction?.mode === "periodic") {
+      this.#compactions = new AutomaticCompactions({
+        windowMs: plan.settings.autoCompaction.windowMs / plan.maxClockRate,
+        recorder: this.#recorder,
+        nowMs: () => scheduler.nowMs,
+        violation,
+      });
+    }
+  }
+
+  #contender(number: number, random: SeededRandom): Contender {
+    const granted = (grant: Grant): void => void this.#grants.push(grant);
+    return new Contender({
+      number,
+      random,
+      granted,
+      cluster: this.#cluster,
+      recorder: this.#recorder,
+    });
+  }
+
+  #openManyWatches(): void {
+    for (let count = 0; count < MANY_WATCHES; count++) {
+      this.#clients[0]!.watches.add({
+        ...etcdserverpb.createWatchCreateRequest(),
+        key: latin1ToBytes(`${defaultWorkloadPrefix}${count % 10}`),
+        rangeEnd: latin1ToBytes(`${defaultWorkloadPrefix}${count % 10}~${count}`),
+      });
+    }
   }
 
   #guest(random: SeededRandom): SimulatedClient {
@@ -303,7 +352,8 @@ class Run {
       const untilMs = plan.auth.isOnFromStart ? plan.durationMs / 2 : 0;
       await this.#until(untilMs, () => this.#auth.isIdle);
     }
-    for (const client of this.#clients) client.start();
+    for (const client of [...this.#clients, ...this.#contenders]) client.start();
+    if (plan.hasManyWatches === true) this.#openManyWatches();
     // The holder has no credentials.
     if (plan.auth === null) this.#leaseHolder.start();
     if (plan.sideRequestsMs !== undefined) this.#sideRequests.start(plan.sideRequestsMs);
@@ -335,7 +385,9 @@ class Run {
     const present = this.#cluster.members.filter(({ isRemoved }) => !isRemoved);
     // If the membership may change, it is unknown which members form a majority, so heal them all.
     const isWholeHealed =
-      faults.some(({ kind }) => kind === "membership" || costsMembers(kind)) || random.chance(1, 3);
+      faults.some(
+        ({ kind }) => kind === "membership" || kind === "absentVoter" || costsMembers(kind),
+      ) || random.chance(1, 3);
     const shuffled = [...present].sort((a, b) => (a.name < b.name ? -1 : 1));
     for (let i = shuffled.length - 1; i > 0; i--) {
       const j = random.below(i + 1);
@@ -472,7 +524,7 @@ class Run {
     // Keep the clients running, so that replacement members catch up under load.
     const deadlineMs = this.#scheduler.nowMs + REPLACEMENT_MS;
     await this.#until(deadlineMs, () => this.#replacements.isIdle);
-    for (const client of this.#clients) client.stop();
+    for (const client of [...this.#clients, ...this.#contenders]) client.stop();
     this.#leaseHolder.stop();
     if (this.#hasReleases) this.#releases.finish();
     const startedMs = this.#scheduler.nowMs;
@@ -639,6 +691,7 @@ class Run {
     this.#writes.follow(member.member!, member.life!.node!);
     this.#applied.follow(member.name, store);
     this.#states.follow(member.name, store);
+    this.#compactions?.follow(member.name, store);
     this.#versions.follow(member, store);
     this.#authStates?.follow(member.name, store);
     const expected = this.#expected?.get(member.name);
@@ -685,7 +738,10 @@ class Run {
     const violations = [...this.#cluster.violations, ...this.#violations];
     const history = this.#recorder.finish(this.#scheduler.nowMs);
     const log = this.#applied.committed();
-    if (log !== null) this.#recorder.committed(log);
+    if (log !== null) {
+      this.#recorder.committed(log);
+      violations.push(...checkLockGrants(this.#grants, log));
+    }
     const report = checkHistory(history, {
       fastestServerClock: plan.maxClockRate,
       toleranceMs: 1,
@@ -696,7 +752,7 @@ class Run {
     }
     if (this.#authStates !== null) {
       const userOf = (client: number): string | null => {
-        if (client === PROBE_CLIENT) return null;
+        if (client === PROBE_CLIENT || client === COMPACTION_CLIENT) return null;
         return AuthOperator.userOf(client === GUEST_CLIENT ? client : client % plan.clientsCount);
       };
       violations.push(...checkClientPermissions(history.operations, this.#authStates, userOf));
@@ -721,6 +777,8 @@ class Run {
         revisions: log?.toRevision ?? 0,
         elections: this.#invariants.elections,
         sideRequests: this.#sideRequests.succeededCount,
+        lockGrants: this.#grants.length,
+        automaticCompactions: this.#compactions?.count ?? 0,
         resubmitted: this.#writes.resubmittedCount,
         starts: counts.starts,
         crashes: counts.crashes,

@@ -9,6 +9,7 @@ import { calmDisk } from "../environment/disk.ts";
 import { calmNetwork } from "../environment/network.ts";
 import { makePlan, type Plan } from "./plan.ts";
 import type { PlannedFault } from "./planned-fault.ts";
+import { costsMembers } from "./storm-plan.ts";
 
 const EARLIEST_FAILOVER_MS = 500;
 
@@ -16,7 +17,8 @@ export function makeSearchPlan(seed: number, durationMs: number): Plan {
   const random = new SeededRandom(seed ^ 0x5ea7c4);
   const isBusy = random.chance(1, 6);
   const basic = makePlan(seed, durationMs);
-  const plan = isBusy ? toBusyPlan(basic) : basic;
+  const isGrowing = basic.membersCount <= 2 && random.chance(1, 2);
+  const plan = isBusy ? toBusyPlan(basic) : isGrowing ? toGrowingPlan(basic, random) : basic;
   const failovers = isBusy || random.chance(1, 3) ? drawFailovers(random, durationMs) : [];
   return {
     ...plan,
@@ -24,8 +26,18 @@ export function makeSearchPlan(seed: number, durationMs: number): Plan {
     faults: [...plan.faults, ...failovers].sort((a, b) => a.atMs - b.atMs),
     hasLeaseGuest: plan.auth !== null,
     ...(random.chance(2, 3) ? { sideRequestsMs: random.pick([20, 100]) } : {}),
-    // Shorter leases get no checkpoints.
-    ...(random.chance(1, 6) ? { leaseTtlSeconds: 10 } : {}),
+    // Shorter leases get no checkpoints. Others do after half their TTL, or a second at a transfer.
+    ...(random.chance(1, 4)
+      ? { leaseTtlSeconds: 10, holderPauseMs: durationMs > 6000 ? 5500 : 1200 }
+      : {}),
+    contendersCount: plan.auth === null && random.chance(1, 3) ? 3 : 0,
+    hasManyWatches: random.chance(1, 16),
+    variant: {
+      checksBeforeServing: random.chance(1, 4),
+      forwardsSingleRenewals: random.chance(1, 5),
+      ...(random.chance(1, 2) ? { readsBudgetBytes: random.pick([100, 1000]) } : {}),
+      ...(random.chance(1, 2) ? { fragmentBytes: random.pick([100, 300]) } : {}),
+    },
   };
 }
 
@@ -47,6 +59,17 @@ function toBusyPlan(plan: Plan): Plan {
   };
 }
 
+/** A single member, to which an operator adds a second voter and then withdraws it. */
+function toGrowingPlan(plan: Plan, random: SeededRandom): Plan {
+  const added = Array.from({ length: Math.ceil(plan.durationMs / 1000) }, (_, second) => ({
+    atMs: EARLIEST_FAILOVER_MS + 1000 * second,
+    kind: "absentVoter" as const,
+    seed: random.nextUint32(),
+  }));
+  const kept = plan.faults.filter(({ kind }) => kind !== "membership" && !costsMembers(kind));
+  return { ...plan, membersCount: 1, faults: [...kept, ...added] };
+}
+
 function drawSettings(random: SeededRandom): Partial<Plan["settings"]> {
   const entryRing = {
     maxBytes: random.pick([300, 600, 1000, 2000]),
@@ -63,6 +86,10 @@ function drawSettings(random: SeededRandom): Partial<Plan["settings"]> {
     ...(random.chance(1, 2) ? { watchLimits } : {}),
     ...(random.chance(1, 2) ? { snapshotIntervals } : {}),
     ...(random.chance(1, 3) ? { authTokenTtlMs: 5000 } : {}),
+    ...(random.chance(1, 6)
+      ? { autoCompaction: { mode: "periodic", windowMs: random.pick([300, 1000]) } }
+      : {}),
+    ...(random.chance(1, 10) ? { quotaBackendBytes: random.pick([5000, 10_000, 20_000]) } : {}),
     leaseCheckpoints: random.chance(1, 2),
     leaseCheckpointsPersist: random.chance(1, 2),
     priorityRequests: random.chance(1, 2),

@@ -13,10 +13,12 @@ import { AuthOperator } from "./auth-operator.ts";
 
 /** No member has this ID, so the alarms of this class can be distinguished from real ones. */
 const ALARM_MEMBER = 1n;
-/** How often those alarms are disarmed. A late request can raise one at any time. */
+/** How often those alarms and NOSPACE are disarmed. A late request can raise one at any time. */
 const DISARM_INTERVAL_MS = 100;
 /** The first ID of the long leases. The workloads' IDs are at least 2^32. */
 const FIRST_LEASE = 1000;
+/** More leases than the initial size of a member's tables. */
+const BURST_LEASES = 70;
 const LARGE_VALUE = "v".repeat(2100);
 const ROLE = "temporary";
 
@@ -30,6 +32,7 @@ export class SideRequests {
   succeededCount = 0;
   readonly #options: SideRequestsOptions;
   #isStopped = false;
+  #nextBurstLease = 2 * FIRST_LEASE;
 
   constructor(options: SideRequestsOptions) {
     this.#options = options;
@@ -99,6 +102,7 @@ export class SideRequests {
   /** Only a lease of at least ten seconds gets checkpoints. */
   #useLease(): void {
     const { random } = this.#options;
+    if (random.chance(1, 60)) this.#grantMany();
     const ID = BigInt(FIRST_LEASE + random.below(4));
     const grant = pb.encodeLeaseGrantRequest({ ID, TTL: 10 + random.below(3) });
     this.#sendOneOf("Lease", [
@@ -107,6 +111,13 @@ export class SideRequests {
       ["LeaseRevoke", pb.encodeLeaseRevokeRequest({ ID })],
       ["LeaseLeases", pb.encodeLeaseLeasesRequest({})],
     ]);
+  }
+
+  #grantMany(): void {
+    for (let count = 0; count < BURST_LEASES; count++) {
+      const request = { ID: BigInt(this.#nextBurstLease++), TTL: 1 + (count % 3) };
+      this.#send("Lease/LeaseGrant", pb.encodeLeaseGrantRequest(request));
+    }
   }
 
   #useAuth(): void {
@@ -142,7 +153,8 @@ export class SideRequests {
     cluster.scheduler.after(DISARM_INTERVAL_MS, () => {
       this.#disarmLater();
       for (const raised of cluster.leader()?.member?.store.alarms.list(pb.AlarmType.NONE) ?? []) {
-        if (raised.memberID !== ALARM_MEMBER) continue;
+        // A member's own NOSPACE returns if it is still over its quota. Its CORRUPT is a violation.
+        if (raised.memberID !== ALARM_MEMBER && raised.alarm !== pb.AlarmType.NOSPACE) continue;
         const request = { action: pb.AlarmAction.DEACTIVATE, ...raised };
         this.#send("Maintenance/Alarm", pb.encodeAlarmRequest(request));
       }
