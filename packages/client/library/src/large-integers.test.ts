@@ -56,7 +56,8 @@ for (const [name, rewrite] of Object.entries(rewrites)) {
       ["[A,1.0e21,1e21]", (v) => v, "[A,1e+21,1e+21]"],
       ["[A,B,C]", (v) => v.slice(1), null],
       ['{"a":A,"b":B}', (v) => ({ c: v.b }), null],
-      ["[[A,1],[B,2]]", ([a, b]) => [[a[0], 2], b], null],
+      ["[[A,1],[B,2]]", ([a, b]) => [[a[0], 2], [...b]], null],
+      ["[[A,1],[B,2]]", ([a, b]) => [[a[0], 2], b], "[[A,2],[B,2]]"],
       // The callback keeps the objects.
       ['[{"i":A,"n":1},{"i":B,"n":2}]', swapNumbers, '[{"i":A,"n":2},{"i":B,"n":1}]'],
       [
@@ -66,6 +67,8 @@ for (const [name, rewrite] of Object.entries(rewrites)) {
       ],
       ['{"x":{"i":A},"y":{"i":B}}', (v) => ({ x: v.y }), '{"x":{"i":B}}'],
       ['{"i":A,"j":-B}', (v) => Object.assign(v, { i: v.j }), '{"i":-B,"j":-B}'],
+      ['{"x":[A,B],"y":[B,C]}', (v) => ({ x: v.y, z: v.x }), '{"x":[B,C],"z":[A,B]}'],
+      ["[A,B,0]", (v) => v.copyWithin(0, 1), null],
       // The callback copies the objects.
       ["9007199254740993", (id) => ({ id }), '{"id":9007199254740993}'],
       ['[{"a":A,"b":B}]', ([v]) => [0, { ...v, n: 1 }], '[0,{"a":A,"b":B,"n":1}]'],
@@ -135,6 +138,18 @@ test("a record keeps its digits if it replaces another key's, and if it is read 
     await view.put("a", { ...(await view.get("a")), n: 1 });
   });
   assert.equal(await store.get("a"), spell('{"id":B,"n":1}'));
+});
+
+test("a value that replaces another key's keeps the digits in its arrays", async () => {
+  const { store } = new SmallEtcd().connect();
+  await store.put("a", spell('{"ids":[A]}'));
+  await store.put("b", spell('{"ids":[B]}'));
+  await store.json().atomically(async (view) => {
+    const [a, b] = [await view.get("a"), await view.get("b")];
+    await view.put("a", b);
+    await view.put("b", a);
+  });
+  assert.equal(await store.get("b"), spell('{"ids":[A]}'));
 });
 
 test("update() takes the digits from the value that it read after a conflict", async () => {

@@ -19,8 +19,9 @@ export interface LargeNumber {
   readonly atPath: string;
   /** Identifies `atPath` together with the content of the outermost enclosing array element. */
   readonly inElement: string;
-  /** The application's object that has the number as a property. Null for an item of an array. */
+  /** The application's object or array that contains the number. Null for a number at the top level. */
   readonly owner: object | null;
+  /** For an item, this also identifies the array's content, because an edit can shift the items. */
   readonly property: string;
 }
 
@@ -34,6 +35,9 @@ interface Position {
   readonly path: number;
   readonly element: number | null;
 }
+
+const isLarge = (value: unknown): value is number =>
+  typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER;
 
 const childOf = (parent: unknown, name: string): unknown =>
   (parent as Record<string, unknown> | null | undefined)?.[name];
@@ -59,7 +63,7 @@ export class NumberScanner {
     const found: LargeNumber[] = [];
     const visit = (position: Position, owner: object | null, property: string): void => {
       const { value, offsets, original, path, element } = position;
-      if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) {
+      if (isLarge(value)) {
         const offset = offsets as number;
         const digits = digitsAt.get(offset)!;
         const [rounded, atPath] = [`${value}`, `${value} ${path}`];
@@ -67,9 +71,11 @@ export class NumberScanner {
         found.push({ offset, digits, rounded, atPath, inElement, owner, property });
       }
       if (typeof value !== "object" || value === null) return;
-      const isOwner = typeof original === "object" && !Array.isArray(value);
+      const parent = typeof original === "object" ? original : null;
+      const hasLargeItems = Array.isArray(value) && value.some(isLarge);
+      const prefix = hasLargeItems ? `${this.#idOf(JSON.stringify(value))} ` : "";
       for (const name of Object.keys(value))
-        visit(this.#descend(position, name), isOwner ? original : null, name);
+        visit(this.#descend(position, name), parent, prefix + name);
     };
     const [value, offsets] = [JSON.parse(text), JSON.parse(offsetText)];
     visit({ value, offsets, original, path: -1, element: null }, null, "");
