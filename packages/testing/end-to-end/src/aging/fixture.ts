@@ -58,6 +58,7 @@ const BOUNDED = [
   // The results of Consul's queries, and the indexes of its KV ranges.
   "#cache.#entries",
   "indexes.#entries",
+  "indexes.#spans",
   // The drill's own results.
   "censusesByProcess",
 ];
