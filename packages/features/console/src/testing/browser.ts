@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { findProgram, skipWithout } from "@kvorum/testkit";
 import axe from "axe-core";
-import { type Browser, chromium, type Page } from "playwright-core";
+import { type Browser, chromium, type Page, type Request } from "playwright-core";
 
 export const skipWithoutBrowser = skipWithout("chromium");
 
@@ -63,9 +63,29 @@ export async function openTab(browser: Browser, url: string, options: TabOptions
     const { origin, protocol } = new URL(request.url());
     if (protocol !== "data:" && origin !== new URL(url).origin) faults.push(request.url());
   });
-  await page.goto(url);
+  await load(page, url);
   if (user !== undefined) await signIn(page, user);
   return { page, faults };
+}
+
+/**
+ * Chromium aborts its requests if the host gains or loses an address, as it does when a concurrent
+ * test creates network namespaces. A page whose scripts were aborted stays empty, so load it again.
+ */
+async function load(page: Page, url: string): Promise<void> {
+  let wasAborted = false;
+  const onFailed = (request: Request) => {
+    wasAborted ||= request.failure()?.errorText === "net::ERR_NETWORK_CHANGED";
+  };
+  page.on("requestfailed", onFailed);
+  try {
+    await page.goto(url);
+  } catch (error) {
+    if (!wasAborted) throw error;
+  } finally {
+    page.off("requestfailed", onFailed);
+  }
+  if (wasAborted) await load(page, url);
 }
 
 export async function signIn(page: Page, user: NonNullable<TabOptions["user"]>): Promise<void> {
