@@ -35,6 +35,10 @@ test("one seed in ten keeps every invariant through a long run", () => {
   for (const seed of testSeeds("10")) if (seed % 10 === 0) runSeed(seed, LONG_STEPS);
 });
 
+test("followers catch up on a long log, one entry at a time", () => {
+  assert.equal(randomRun(2053636030, LONG_STEPS).isStuck, false);
+});
+
 test("an entry that was applied early enters no snapshot while storage has a conflicting one", () => {
   assert.doesNotThrow(() => randomRun(892203306, STEPS));
 });

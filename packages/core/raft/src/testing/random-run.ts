@@ -14,7 +14,7 @@ const MAX_NETWORK = 150;
 const MAX_MEMBERS = 6;
 /** The number of ticks within which the cluster must converge after faults stop. */
 const CALM_ROUNDS = 400;
-/** Maximum number of message rounds between two ticks. */
+/** Maximum number of message rounds between two ticks, in addition to those of a catch-up. */
 const MAX_SETTLE_ROUNDS = 1000;
 
 const crashPoints: readonly CrashPoint[] = [
@@ -245,9 +245,14 @@ class RandomRun {
   /** Processes all work and messages that do not need a tick. */
   #settle(): void {
     const cluster = this.#cluster;
+    // With the smallest limits, a follower needs a round trip for each entry.
+    const lastIndexes = cluster.members
+      .filter(({ isUp }) => isUp)
+      .map(({ core }) => core.log.lastIndex());
+    const maxRounds = MAX_SETTLE_ROUNDS + 2 * Math.max(0, ...lastIndexes);
     let isBusy = true;
     for (let round = 0; isBusy; round++) {
-      if (round > MAX_SETTLE_ROUNDS) throw new AssertionError("the cluster does not come to rest");
+      if (round > maxRounds) throw new AssertionError("the cluster does not come to rest");
       isBusy = false;
       for (const member of cluster.members) {
         if (!member.isUp) continue;
