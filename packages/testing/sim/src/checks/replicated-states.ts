@@ -76,6 +76,8 @@ function stateOf(store: Store): Parts {
     lessor.keysOf(id),
   ]);
   const raised = alarms.list(0).map(({ memberID, alarm }) => `${memberID}/${alarm}`);
+  // Raft excludes a voter that has never started before its removal is applied. See `AbsentVoter`.
+  const voters = confState?.voters.filter((id) => members.get(id)?.name !== "") ?? [];
   return {
     revisions: json([store.revision, store.compactRevision, store.keysCount]),
     leases: json(leases),
@@ -83,7 +85,7 @@ function stateOf(store: Store): Parts {
     auth: authText(auth),
     members: json([members.list, sorted(members.removedIds)]),
     versions: json([members.clusterVersion, members.downgradeTarget]),
-    configuration: json(confState && [sorted(confState.voters), sorted(confState.learners)]),
+    configuration: json(confState && [sorted(voters), sorted(confState.learners)]),
     "the v2 store": json(keyspace.get(USER_ROOT, { isRecursive: true, isSorted: true }).node),
   };
 }

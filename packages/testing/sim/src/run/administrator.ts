@@ -79,7 +79,21 @@ export class Administrator {
     this.#call(`${CLUSTER}/MemberAdd`, request, (response) => {
       if (response === null) return;
       const { ID } = etcdserverpb.decodeMemberAddResponse(response).member!;
-      this.#scheduler.after(random.below(600), () => this.removeById(ID));
+      this.#scheduler.after(random.below(600), () => {
+        this.removeById(ID);
+        this.#completeRemoval(ID);
+      });
+    });
+  }
+
+  /** A crash can leave a voter listed although Raft has excluded it. The operator then retries. */
+  #completeRemoval(id: bigint): void {
+    this.#scheduler.after(5 * POLL_MS, () => {
+      if (this.hasRemoved(id)) return;
+      const store = this.#furthest()?.member?.store;
+      if (store?.members.get(id) !== undefined && store.confState?.voters.includes(id) === false)
+        this.removeById(id);
+      this.#completeRemoval(id);
     });
   }
 
