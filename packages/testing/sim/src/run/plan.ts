@@ -251,3 +251,8 @@ export function takeShares(plan: Plan, shares: PlanShares): Plan {
     ),
   };
 }
+
+/** Whether members run different releases at any point in the run. */
+export function hasReleases({ faults, releases }: Plan): boolean {
+  return releases.length > 1 || faults.some(({ kind }) => kind === "version");
+}
