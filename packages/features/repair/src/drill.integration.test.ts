@@ -10,7 +10,8 @@ test("a plan names every loss, and discards no intact source", async (t) => {
   const peerUrls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
   const seeds = testSeeds(IS_DRILL ? "25" : "6");
   // A stale last page ends before the compacted revision, and a store ends within its first page.
-  if (process.env["KVORUM_SEEDS"] === undefined) seeds.push(1471258677, 707863988);
+  // A stale first page lacks records before the compacted revision.
+  if (process.env["KVORUM_SEEDS"] === undefined) seeds.push(1471258677, 707863988, 2090242429);
   const failures: string[] = [];
   let losslessCount = 0;
   for (const seed of seeds) {

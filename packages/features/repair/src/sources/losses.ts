@@ -42,6 +42,10 @@ export function describeRevisionLoss(loss: BucketLoss, gaps: readonly RevisionGa
   );
 }
 
+/** A compaction leaves holes among the revisions, so one that a stale page causes there is not noticed. */
+export const describeCompacted = (revision: number): string =>
+  `The store was compacted at revision ${revision}. If a page has outdated contents, changes up to that revision can be lost although they are not listed.`;
+
 export function describeUncertainKeys(keys: readonly string[]): string {
   const more =
     keys.length > MAX_LISTED ? `, and ${keys.length - MAX_LISTED} more (-w json lists all)` : "";

@@ -32,7 +32,12 @@ import {
 import { salvage } from "../history/salvage.ts";
 import { keysAfter } from "../history/uncertain-keys.ts";
 import { runWork } from "../recover/long-work.ts";
-import { describeBucketLoss, describeRevisionLoss, describeUncertainKeys } from "./losses.ts";
+import {
+  describeBucketLoss,
+  describeCompacted,
+  describeRevisionLoss,
+  describeUncertainKeys,
+} from "./losses.ts";
 import { AUTH_ENABLED, decideAuth, readAuth } from "./partial-auth.ts";
 import { mendV2Store } from "./partial-v2.ts";
 import { preview } from "./preview.ts";
@@ -136,6 +141,7 @@ export async function partialSource(
         : [
             `The outcomes of ${count(result.guessedCount, "write")} in the log depend on lost records. Each is applied as it most likely was, so a write that had failed can take effect.`,
           ]),
+      ...(compacted > 0 && gaps.length > 0 ? [describeCompacted(compacted)] : []),
       ...(result.isShortened && gaps.length > 0 ? [LARGER_HEAP] : []),
     ],
     assumed: result.assumed,

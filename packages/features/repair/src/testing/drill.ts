@@ -38,6 +38,7 @@ interface Damaged {
   /** The highest index that the member's own intact files reach, and with its backup. */
   readonly ownIndex: number;
   readonly intactIndex: number;
+  readonly hasStalePages: boolean;
 }
 
 interface Scenario extends DrillOptions {
@@ -104,7 +105,7 @@ async function prepare(options: DrillOptions): Promise<Scenario> {
       `--name=m${memberId}`,
       ...(chain !== null || hasForeign ? [`--from=${archive}`] : []),
     ];
-    const member = { layout, flags, ownIndex, intactIndex };
+    const member = { layout, flags, ownIndex, intactIndex, hasStalePages: faults.hasStalePages };
     const { plan, lastKnownIndex } = await repair({ ...options, chain }, member);
     if (plan.kind !== "start") {
       damaged.push(member);
@@ -188,6 +189,6 @@ async function salvage(scenario: Scenario, member: Damaged) {
   if (history.memberIds.length > 1 && plan.proved !== undefined)
     assert.match(`${plan.warnings}`, /repair only one/);
   const state = await stateAfterStart(dataLayout(out));
-  checkSalvage(history, plan, state, member.intactIndex);
+  checkSalvage(history, plan, state, member);
   return { index: plan.keptIndex!, isLossy: plan.kind === "readable-records", state };
 }

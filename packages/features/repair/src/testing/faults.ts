@@ -10,6 +10,7 @@ const BLOCK = 4096;
 
 export interface Faults {
   readonly text: string;
+  readonly hasStalePages: boolean;
   /** The applied index of the store, if it is still a file that the member once had. */
   readonly intactStore: number | null;
   /** The entries that the WAL is certain to hold, under the same condition. */
@@ -26,6 +27,7 @@ export function damageMember(
   const texts: string[] = [];
   let intactStore: number | null = commits.at(-1)!.index;
   let intactLog: Faults["intactLog"] = { first, last: lastIndex };
+  let hasStalePages = false;
   if (target !== "log") {
     const kind = random.pick([
       "bytes",
@@ -38,8 +40,9 @@ export function damageMember(
     ]);
     const older = random.pick(commits.length > 1 ? commits.slice(0, -1) : commits);
     intactStore = kind === "rollback" ? older.index : null;
+    hasStalePages = kind === "stale block" || kind === "power cut";
     if (kind === "rollback") writeFileSync(lmdbFile, older.bytes);
-    else if (kind !== "bytes")
+    else if (hasStalePages)
       loseWrites(random, lmdbFile, kind === "power cut" ? commits : commits.slice(-2), kind);
     texts.push(`store: ${kind === "bytes" ? damageBytes(random, lmdbFile) : kind}`);
   }
@@ -57,7 +60,7 @@ export function damageMember(
       `log: ${kind === "bytes" ? damageBytes(random, join(walDirectory, segment)) : kind}`,
     );
   }
-  return { text: texts.join(", "), intactStore, intactLog };
+  return { text: texts.join(", "), hasStalePages, intactStore, intactLog };
 }
 
 /** Blocks keep their earlier contents: one of the last commit, or many of the last few commits. */

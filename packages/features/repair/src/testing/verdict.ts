@@ -50,12 +50,15 @@ export const hasSameValues = (a: State, b: State): boolean =>
   a.keys.size === b.keys.size &&
   [...a.keys].every(([key, { value }]) => b.keys.get(key)?.value === value);
 
-/** @param intactIndex - the highest index that an intact source of this member had. */
+/**
+ * @param member.intactIndex - the highest index that an intact source of this member had.
+ * @param member.hasStalePages - whether blocks of the store have kept their earlier contents.
+ */
 export function checkSalvage(
   { ledger, entries }: History,
   plan: PrintedPlan,
   actual: State,
-  intactIndex: number,
+  { intactIndex, hasStalePages }: { readonly intactIndex: number; readonly hasStalePages: boolean },
 ): void {
   const { keptIndex = 0, proved, losses = [], uncertainKeys = [] } = plan;
   const expected = ledger[keptIndex];
@@ -74,6 +77,7 @@ export function checkSalvage(
   ];
   const isInGap = (revision: number) =>
     gaps.some(([, from = 0, to = Infinity]) => Number(from) <= revision && revision <= Number(to));
+  const [, compacted = 0] = /compacted at revision (\d+)/.exec(`${plan.caveats}`) ?? [];
   const hasGuessed = plan.caveats?.some((caveat) => caveat.includes("most likely")) === true;
   for (const key of new Set([...actual.keys.keys(), ...expected.keys.keys()])) {
     const value = actual.keys.get(key)?.value;
@@ -99,8 +103,9 @@ export function checkSalvage(
     const hasReturned = valueAt(kept[0]!) === undefined && isInGap(actual.keys.get(key)!.revision);
     if (hasReturned) continue;
     assert.ok(changedAt > intactIndex, `an intact source had ${key} of index ${changedAt}`);
+    const { revision } = ledger[changedAt]!;
     assert.ok(
-      isInGap(ledger[changedAt]!.revision),
+      isInGap(revision) || (hasStalePages && revision <= Number(compacted)),
       `the loss of ${key} at index ${changedAt} is not named`,
     );
   }
