@@ -43,7 +43,7 @@ const MIN_COLLECTION_DELAY_MS = 1000;
 
 /** Approximate heap bytes per item, excluding its key. See docs/operate/sizing.md. */
 export const HEAP_COSTS = {
-  watcher: 750,
+  watcher: 550,
   stream: 1500,
   v2Watcher: 5000,
   lease: 20,

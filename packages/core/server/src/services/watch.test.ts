@@ -44,6 +44,18 @@ test("100 watchers get each of 100 simultaneous writes in a separate response", 
   for (const call of calls) assert.deepEqual(received(call), expected);
 });
 
+test("an event has the ID of its watcher, whatever the ID's encoded length", async () => {
+  const member = new ServedMemberAlone();
+  const ids = [0n, 1n, 127n, 128n, 255n, 2n ** 53n + 1n, 2n ** 63n - 1n, -2n, -(2n ** 63n)];
+  const calls = await Promise.all(ids.map((watchId) => watch(member, "a", { watchId })));
+  put(member, "a");
+  const responses = calls.map(({ messages }) => pb.decodeWatchResponse(messages[1]!));
+  assert.deepEqual(
+    responses.map(({ watchId, events }) => [watchId, events.length]),
+    ids.map((id) => [id, 1]),
+  );
+});
+
 test("at shutdown, a synced watcher gets progress if it wants it or would resume at a compacted revision", async () => {
   const member = new ServedMemberAlone();
   const idle = await watch(member, "idle");

@@ -11,7 +11,7 @@
  * With --auth-recheck-watches, a watcher also rejects deliveries while its user lacks the permission.
  */
 
-import type { TimerHandle, Timers } from "@kvorum/base";
+import { bytesToLatin1, type TimerHandle, type Timers } from "@kvorum/base";
 import type { CallContext, GrpcRoutes, StreamCall } from "@kvorum/http2";
 import {
   bigintSize,
@@ -499,8 +499,11 @@ class StreamWatcher implements WatchSink {
   historyEnd = 0;
   readonly #stream: WatchStream;
   readonly #id: bigint;
-  /** The encoded watch ID (response field 2). Empty for ID 0. */
-  readonly #idField: Uint8Array;
+  /**
+   * The encoded watch ID (response field 2), one character per byte. Empty for ID 0. A Uint8Array
+   * would take a quarter of the watcher's heap.
+   */
+  readonly #idField: string;
   readonly #mayFragment: boolean;
 
   constructor(stream: WatchStream, id: bigint, request: etcdserverpb.WatchCreateRequest) {
@@ -565,12 +568,12 @@ const NOTHING = new Uint8Array(0);
 /** The encoded `fragment` flag (field 7) set to true. */
 const FRAGMENT = new Uint8Array([0x38, 1]);
 
-function encodeIdField(id: bigint): Uint8Array {
-  if (id === 0n) return NOTHING;
+function encodeIdField(id: bigint): string {
+  if (id === 0n) return "";
   const writer = new Writer(1 + bigintSize(id));
   writer.byte(0x10);
   writer.bigInt(id);
-  return writer.finish();
+  return bytesToLatin1(writer.finish());
 }
 
 const scratch = new Uint8Array(HEAD_BYTES_MAX);
@@ -578,12 +581,11 @@ const scratch = new Uint8Array(HEAD_BYTES_MAX);
 const scratchViews = Array.from({ length: HEAD_BYTES_MAX + 1 }, (_, n) => scratch.subarray(0, n));
 
 /** Concatenates the parts. The result is valid until the next call. */
-function joinHead(header: Uint8Array, id: Uint8Array, flag: Uint8Array): Uint8Array {
+function joinHead(header: Uint8Array, id: string, flag: Uint8Array): Uint8Array {
   if (id.length === 0 && flag.length === 0) return header;
   let length = header.length;
   scratch.set(header);
-  scratch.set(id, length);
-  length += id.length;
+  for (let i = 0; i < id.length; i++) scratch[length++] = id.charCodeAt(i);
   if (flag.length > 0) scratch.set(flag, length);
   return scratchViews[length + flag.length]!;
 }
