@@ -49,8 +49,9 @@ function withoutCodecNames(code) {
   const folder = join(packagesFolder, "core/proto/src/gen");
   const generated = readdirSync(folder).map((file) => readFileSync(join(folder, file), "utf8"));
   const names = new Set(generated.join("").match(/(?<=\bfunction )\w+/g));
-  return code.replace(/(?<=\}\n?)[\w$]+\(\s*[\w$]+,\s*"(\w+)"\);/g, (statement, name) =>
-    names.has(name) ? "" : statement,
+  // `lineLimit` can split a name with a backslash and a newline.
+  return code.replace(/(?<=\}\n?)[\w$]+\(\s*[\w$]+,\s*"([\w\\\n]+)"\);/g, (statement, name) =>
+    names.has(name.replace("\\\n", "")) ? "" : statement,
   );
 }
 

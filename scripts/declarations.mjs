@@ -28,6 +28,8 @@ const NAMED_IMPORT = /^(import (?:type )?)\{ (.*) \}( from ".*";\n)/gm;
 const NAMED_EXPORT = /^(export (?:type )?)\{ (.*) \}( from ".*";\n)/gm;
 /** Captures the text before a module specifier, the list of names if there is one, and the specifier. */
 const SPECIFIER = /(\{ (.*) \} from |\bfrom |\bimport\(|^import )"([^"]+)"/gm;
+/** Matches each level of the compiler's indentation. */
+const INDENTATION = / {4}(?<=^ *)/gm;
 /** Stands for every export of a file. */
 const ALL = "*";
 
@@ -119,8 +121,9 @@ function publishedText(file, wanted) {
  * Replaces the directory `target` with the declarations that the entry points need.
  * @param entries - source files below packages/. The first one also gets a `.d.mts`
  *   file for its ES module format.
+ * @param options.indent - the text of one level of indentation.
  */
-export function writeDeclarations(entries, target) {
+export function writeDeclarations(entries, target, { indent = "    " } = {}) {
   const wanted = new Map();
   const pending = new Set();
   const want = (file, names) => {
@@ -144,7 +147,7 @@ export function writeDeclarations(entries, target) {
       const dotted = path.startsWith(".") ? path : `./${path}`;
       return `${before}"${dotted.replace(/\.d\.ts$/, ".js")}"`;
     });
-    texts.set(published(file), withRelativeImports);
+    texts.set(published(file), withRelativeImports.replace(INDENTATION, indent));
   }
   const esm = 'export * from "./index.js";\nexport * as default from "./index.js";\n';
   texts.set(published(outputOf(join(packagesFolder, entries[0]), ".d.mts")), esm);

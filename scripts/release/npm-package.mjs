@@ -54,7 +54,8 @@ export function packClient({ folder, work }) {
     cpSync(join(root, path), join(stage, path));
   }
   cpSync(join(root, "deploy/client/README.md"), join(stage, "README.md"));
-  writeDeclarations([CLIENT_MODULE], join(stage, "dist/types"));
+  // Tabs save 10 kB of a package that must stay under 1 MB.
+  writeDeclarations([CLIENT_MODULE], join(stage, "dist/types"), { indent: "\t" });
   const { version, keywords, license, type, engines, main, types, exports } = readManifest();
   const manifest = {
     name: "kvorum-client",
