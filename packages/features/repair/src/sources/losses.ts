@@ -44,7 +44,7 @@ export function describeRevisionLoss(loss: BucketLoss, gaps: readonly RevisionGa
 
 /** A compaction leaves holes among the revisions, so one that a stale page causes there is not noticed. */
 export const describeCompacted = (revision: number): string =>
-  `The store was compacted at revision ${revision}. If a page has outdated contents, changes up to that revision can be lost although they are not listed.`;
+  `The store was compacted at revision ${revision}, so repair cannot detect every missing change up to that revision. If the disk lost writes, more keys may be missing or outdated than this plan lists. Compare with a backup if you have one.`;
 
 export function describeUncertainKeys(keys: readonly string[]): string {
   const more =
