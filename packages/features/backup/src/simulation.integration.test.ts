@@ -51,3 +51,6 @@ test("members keep their log if an idle cluster starts a chain on a bare mount p
 
 test("the entries after a first snapshot that arrived late are archived or reported", () =>
   simulateBackups(new FaultWorld(810654)));
+
+test("the archive has a member's last write if it stops while it starts a new chain", () =>
+  simulateBackups(new FaultWorld(1908063257)));
