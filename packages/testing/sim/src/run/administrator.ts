@@ -33,6 +33,8 @@ export class Administrator {
   readonly counts = { added: 0, promoted: 0, removed: 0, rejected: 0 };
   /** Members with a pending removal request that the cluster may still apply. */
   readonly #removing = new Set<bigint>();
+  /** Members whose removal has received a successful response. */
+  readonly acknowledgedRemovals = new Set<bigint>();
   /** Returns whether the cluster can tolerate the removal of a healthy member. */
   mayRemove: () => boolean = () => true;
   /** The operator's credentials, or null if it does not authenticate. */
@@ -290,6 +292,7 @@ export class Administrator {
       {
         responded: (message) => {
           const change = changeOf(name, request, message);
+          if (change?.kind === "removed") this.acknowledgedRemovals.add(change.id);
           if (change !== null) this.acknowledged(member, change, this.#scheduler.nowMs - sentMs);
           end(message, null);
         },

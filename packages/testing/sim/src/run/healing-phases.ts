@@ -118,9 +118,25 @@ export class HealingPhases {
     });
     probe.start();
     await this.#loop.simulate(startedMs + limitMs, () => probe.isDone);
-    if (!probe.isDone && !this.#loop.isFinished) {
-      this.#loop.violate(`P12: no write succeeded within ${limitMs} ms of the last fault`);
-    }
+    if (probe.isDone || this.#loop.isFinished) return;
+    if (this.#hasLostRemoval()) {
+      this.#loop.note("no quorum remains: a power loss has undone the removal of the second voter");
+      this.#loop.isFinished = true;
+    } else this.#loop.violate(`P12: no write succeeded within ${limitMs} ms of the last fault`);
+  }
+
+  /**
+   * Whether one of two voters has left, and the other has lost the commit index of that removal
+   * before it could acknowledge it. docs/guarantees.md states this exception to P12.
+   */
+  #hasLostRemoval(): boolean {
+    const [survivor, ...others] = this.#present();
+    const voters = survivor?.member?.store.confState?.voters ?? [];
+    if (others.length > 0 || voters.length !== 2) return false;
+    const { acknowledgedRemovals } = this.#options.administrator;
+    return this.#cluster.members.some(
+      ({ id, isRemoved }) => isRemoved && voters.includes(id) && !acknowledgedRemovals.has(id),
+    );
   }
 
   /**
