@@ -30,6 +30,7 @@ import { ClientRequests } from "../services/client-requests.ts";
 import { Redirects } from "../services/redirects.ts";
 import { RequestTiming } from "../services/request-timing.ts";
 import { ResponseHeaders } from "../services/response-header.ts";
+import { RetryTimers } from "../services/retry-timers.ts";
 import type { ServedMember } from "../services/served-member.ts";
 import { Withdrawals } from "../services/withdrawals.ts";
 import { ReproposingWaiter } from "./reproposing-waiter.ts";
@@ -82,6 +83,7 @@ export class GrpcMember implements ServedMember {
   readonly heap: HeapBudget;
   readonly clientRequests: ClientRequests;
   readonly redirects: Redirects;
+  readonly retryTimers: RetryTimers;
   readonly withdrawals: Withdrawals;
   readonly timers: MemberEnvironment["timers"];
   readonly #clock: MemberEnvironment["clock"];
@@ -137,7 +139,8 @@ export class GrpcMember implements ServedMember {
       random: environment.random,
       count: (kind) => metrics.redirectedCalls.child(kind).increment(),
     });
-    this.withdrawals = new Withdrawals(replica, environment);
+    this.retryTimers = new RetryTimers(environment.timers);
+    this.withdrawals = new Withdrawals(replica, { clock, timers: this.retryTimers });
     this.timers = environment.timers;
     this.#clock = clock;
     this.#wrapWaiter = environment.wrapWaiter ?? null;
@@ -146,9 +149,10 @@ export class GrpcMember implements ServedMember {
   start(): Promise<void> {
     return this.replica.start();
   }
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.redirects.release();
-    return this.replica.stop();
+    await this.replica.stop();
+    this.retryTimers.fireAll();
   }
   fail(error: unknown): void {
     this.replica.fail(error);

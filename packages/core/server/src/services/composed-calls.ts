@@ -4,7 +4,6 @@
  * error message, except that a waiting call may be retried if its member stops. docs/spec/api.md 9.
  */
 
-import type { Timers } from "@kvorum/base";
 import type { CallContext, GrpcRoutes, Peer, StreamCall, UnaryCall } from "@kvorum/http2";
 import {
   type ErrorCode,
@@ -23,12 +22,10 @@ import { failCall, GatedRoutes } from "./unary.ts";
 export class ComposedCalls {
   readonly #routes: GrpcRoutes;
   readonly #member: ServedMember;
-  readonly #timers: Timers;
 
-  constructor(routes: GrpcRoutes, member: ServedMember, { timers }: { timers: Timers }) {
+  constructor(routes: GrpcRoutes, member: ServedMember) {
     this.#routes = routes;
     this.#member = member;
-    this.#timers = timers;
   }
 
   /**
@@ -70,7 +67,6 @@ export class ComposedCalls {
   ): LocalCalls {
     const trust = (peer: Peer): void => this.#member.callers.assign(peer, "system");
     return new LocalCalls(this.#routes, call, {
-      timers: this.#timers,
       ...options,
       trust,
       member: this.#member,

@@ -62,7 +62,7 @@ export function createServices(member: ServedMember, options: ServiceOptions): S
   registerDowngrade(routes, member);
   registerAuth(routes, member, options);
   registerHealth(routes, member, { health, longLived });
-  const composed = new ComposedCalls(routes, member, options);
+  const composed = new ComposedCalls(routes, member);
   registerLock(composed);
   registerElection(routes, member, { composed, leaderMonitor, longLived });
   return {

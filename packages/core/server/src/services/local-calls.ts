@@ -6,7 +6,7 @@
  * permissions may have been revoked.
  */
 
-import { assert, MEMBER_REQUESTER, type Timers } from "@kvorum/base";
+import { assert, MEMBER_REQUESTER } from "@kvorum/base";
 import type { CallContext, CancelReason, GrpcRoutes, Peer, Route } from "@kvorum/http2";
 import type { RecipeCalls, WatchStart } from "@kvorum/locks";
 import { errorTable, GrpcStatus, type Init, etcdserverpb as pb, RequestError } from "@kvorum/proto";
@@ -20,14 +20,13 @@ const KV = "/etcdserverpb.KV";
 const IDENTITY = ["token", "authorization", "grpcgateway-accept"] as const;
 
 export interface LocalCallsOptions {
-  readonly timers: Timers;
   /** If true, a read that finds no leader waits for the next leader instead of failing. */
   readonly waitsForLeader: boolean;
   /** Whether the outer call is a Lock or Campaign, whose first transaction enqueues a waiter. */
   readonly isQueuing: boolean;
   /** Grants every permission to calls from the given peer. */
   readonly trust: (peer: Peer) => void;
-  readonly member: Pick<ServedMember, "callers" | "nowMs" | "withdrawals">;
+  readonly member: Pick<ServedMember, "callers" | "nowMs" | "retryTimers" | "withdrawals">;
 }
 
 export class LocalCalls implements RecipeCalls {
@@ -197,7 +196,7 @@ export class LocalCalls implements RecipeCalls {
 
   #pause(): Promise<void> {
     return new Promise((resolve) => {
-      this.#options.timers.after(INNER_RETRY_PAUSE_MS, resolve);
+      this.#options.member.retryTimers.after(INNER_RETRY_PAUSE_MS, resolve);
     });
   }
 }

@@ -14,6 +14,7 @@ import type { ClientRequests } from "./client-requests.ts";
 import type { Redirects } from "./redirects.ts";
 import type { RequestTiming } from "./request-timing.ts";
 import type { ResponseHeaders } from "./response-header.ts";
+import type { RetryTimers } from "./retry-timers.ts";
 import type { Withdrawals } from "./withdrawals.ts";
 
 export interface ServedMember {
@@ -22,6 +23,7 @@ export interface ServedMember {
   readonly headers: ResponseHeaders;
   readonly clientRequests: ClientRequests;
   readonly redirects: Redirects;
+  readonly retryTimers: Pick<RetryTimers, "after">;
   readonly withdrawals: Pick<Withdrawals, "withdraw">;
   readonly timing: RequestTiming;
   /** Serves ranges that are too large for `store.smallRange`. */

@@ -9,10 +9,11 @@
  * only promptly after a read index, which shows that the learner has not been promoted.
  */
 
-import { backoff, type Clock, type Timers } from "@kvorum/base";
+import { backoff, type Clock } from "@kvorum/base";
 import type { Member, Waiter } from "@kvorum/member";
 import { type Init, etcdserverpb as pb, type RequestError } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
+import type { RetryTimers } from "./retry-timers.ts";
 
 /** Within this share of the election timeout, a withdrawal is prompt. */
 const PROMPT_ELECTIONS = 0.5;
@@ -23,9 +24,9 @@ const MAX_RETRY_DELAY_MS = 1000;
 export class Withdrawals {
   readonly #replica: Member;
   readonly #clock: Clock;
-  readonly #timers: Timers;
+  readonly #timers: RetryTimers;
 
-  constructor(replica: Member, { clock, timers }: { clock: Clock; timers: Timers }) {
+  constructor(replica: Member, { clock, timers }: { clock: Clock; timers: RetryTimers }) {
     this.#replica = replica;
     this.#clock = clock;
     this.#timers = timers;

@@ -76,6 +76,7 @@ export class ServedMemberAlone implements ServedMember {
     random: { below: () => 0 },
     count() {},
   });
+  readonly retryTimers: Timers;
   readonly withdrawals: ServedMember["withdrawals"] = {
     withdraw: async (request) =>
       void this.apply(
@@ -146,6 +147,7 @@ export class ServedMemberAlone implements ServedMember {
     );
     this.clientRequests = new ClientRequests(metrics.clientRequests);
     this.store.lessor.promote({ nowMs: 0, extendMs: 0 });
+    this.retryTimers = options.timers ?? idleTimers;
     let tokens = 0;
     this.services = createServices(this, {
       timers: options.timers ?? idleTimers,

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { etcdserverpb as pb, v3lockpb } from "@kvorum/proto";
+import { etcdserverpb as pb, RequestError, v3lockpb } from "@kvorum/proto";
 import type { SimulatedMember } from "../cluster/cluster.ts";
 import { setWalDefaults } from "../environment/wal-settings.ts";
 import { type ScriptedCluster, start } from "../testing/scripted-cluster.ts";
@@ -118,3 +118,20 @@ for (const isPromoted of [false, true]) {
     assert.deepEqual(cluster.violations, []);
   });
 }
+
+test("a member that stops between two attempts of a withdrawal leaves no timer", async (t) => {
+  const { cluster, leader, run } = await start();
+  const { replica, withdrawals } = leader.member!;
+  const { mock } = t.mock.method(replica.proposals, "propose");
+  mock.mockImplementation((_field, _request, waiter) =>
+    waiter.failed(new RequestError("NoLeader")),
+  );
+  void withdrawals.withdraw({ success: [{ requestDeleteRange: { key: Uint8Array.of(1) } }] });
+  // By then, the delay between attempts is much longer than a shutdown.
+  await run(700);
+  assert.equal(mock.callCount(), 7);
+  mock.restore();
+  cluster.stop(leader);
+  await run(100);
+  assert.deepEqual([leader.isUp, cluster.violations], [false, []]);
+});
