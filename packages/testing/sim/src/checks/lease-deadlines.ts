@@ -16,6 +16,7 @@ export class LeaseDeadlines {
   /** For each lease, the acknowledged renewal that was sent last. */
   readonly #latest = new Map<bigint, AcknowledgedRenewal>();
   #highestTerm = 0;
+  #fastestLeaderRate = 0;
 
   constructor(cluster: SimulatedCluster) {
     this.#cluster = cluster;
@@ -37,8 +38,11 @@ export class LeaseDeadlines {
     this.#highestTerm = leader.life!.node!.term;
     const { lessor } = leader.member!.store;
     const { monotonicStartMs, rate } = leader.clock;
+    this.#fastestLeaderRate = Math.max(this.#fastestLeaderRate, rate);
     for (const { leaseId, ttlSeconds, sentMs, member } of this.#latest.values()) {
-      const dueMs = monotonicStartMs + sentMs * rate + ttlSeconds * 1000;
+      // The time up to a checkpoint may have been measured by an earlier leader's clock.
+      const share = lessor.hasCheckpoint(leaseId) ? rate / this.#fastestLeaderRate : 1;
+      const dueMs = monotonicStartMs + sentMs * rate + ttlSeconds * 1000 * share;
       if (!lessor.isExpired(leaseId, dueMs - TOLERANCE_MS)) continue;
       return (
         `P7: ${member} acknowledged a renewal of lease ${leaseId} that was sent at ${sentMs} ms, ` +

@@ -27,6 +27,11 @@ import type { Violation, ViolationKind } from "./violation.ts";
 export interface LeaseCheckOptions extends LeaseTiming {
   /** Defaults to 50. */
   readonly maxViolations?: number;
+  /**
+   * Whether a renewal that was sent at `sentMs` may be unaware of a revocation that a client saw at
+   * `seenMs`. By default, none may.
+   */
+  readonly mayMissRevocation?: (seenMs: number, sentMs: number) => boolean;
 }
 
 /** Evidence that a lease had expired or been revoked. */
@@ -63,7 +68,7 @@ export function checkLeases(
     if (lease.grants.length !== 1) continue;
     const ends = endsSeen(lease, report.leaseEnds, observations);
     for (const end of ends) checkEarly(lease, end, options, add);
-    checkEnded(lease, ends, add);
+    checkEnded(lease, ends, options, add);
   }
   checkKeys(history, report, leases, add);
   return violations;
@@ -122,21 +127,29 @@ function checkEarly(lease: LeaseHistory, end: EndSeen, options: LeaseCheckOption
 }
 
 /** Checks that no keep-alive succeeds after a revocation or an observed expiry. */
-function checkEnded(lease: LeaseHistory, ends: readonly EndSeen[], add: Add): void {
+function checkEnded(
+  lease: LeaseHistory,
+  ends: readonly EndSeen[],
+  options: LeaseCheckOptions,
+  add: Add,
+): void {
   let endedAt = Number.POSITIVE_INFINITY;
+  let endedMs = Number.POSITIVE_INFINITY;
   let how = "";
   let operations: readonly number[] = [];
   for (const end of ends) {
-    if (end.at < endedAt) ({ at: endedAt, text: how, operations } = end);
+    if (end.at < endedAt) ({ at: endedAt, ms: endedMs, text: how, operations } = end);
   }
   for (const revoke of lease.revokes) {
     if (revoke.outcome !== "done" || revoke.endedAt! >= endedAt) continue;
     endedAt = revoke.endedAt!;
+    endedMs = revoke.endedMs!;
     how = "it was revoked";
     operations = [revoke.id];
   }
   for (const keepAlive of lease.keepAlives) {
     if (keepAlive.calledAt <= endedAt || (keepAlive.response?.TTL ?? 0) <= 0) continue;
+    if (options.mayMissRevocation?.(endedMs, keepAlive.calledMs) === true) continue;
     const text = `${operationText(keepAlive as Operation)}: answered TTL ${keepAlive.response!.TTL} after ${how}`;
     add("lease ended", text, [keepAlive.id, ...operations]);
   }
