@@ -1,11 +1,12 @@
 /**
- * Records when the leader has not applied an entry that another member has applied. With
- * FastLeaseKeepAlive, it can then renew a lease that the other member has reported as revoked.
+ * Records when each entry was first applied, and when a leader first applied it. In between, with
+ * FastLeaseKeepAlive, the leader can renew a lease that another member has reported as revoked.
  */
 
 export class LeaderLag {
-  readonly #periods: { readonly fromMs: number; toMs: number }[] = [];
-  #highestIndex = 0;
+  /** Both are indexed by log index. */
+  readonly #appliedMs: number[] = [];
+  readonly #leaderAppliedMs: number[] = [];
 
   /**
    * Call after every event.
@@ -13,16 +14,13 @@ export class LeaderLag {
    * @param highestIndex - the highest applied index of the running members.
    */
   observe(nowMs: number, leaderIndex: number, highestIndex: number): void {
-    this.#highestIndex = Math.max(this.#highestIndex, highestIndex);
-    const last = this.#periods.at(-1);
-    const isLagging = leaderIndex < this.#highestIndex;
-    if (last?.toMs === Number.POSITIVE_INFINITY) {
-      if (!isLagging) last.toMs = nowMs;
-    } else if (isLagging) this.#periods.push({ fromMs: nowMs, toMs: Number.POSITIVE_INFINITY });
+    while (this.#appliedMs.length <= highestIndex) this.#appliedMs.push(nowMs);
+    while (this.#leaderAppliedMs.length <= leaderIndex) this.#leaderAppliedMs.push(nowMs);
   }
 
-  /** Whether the leader lagged for the whole period. */
+  /** Whether an entry had been applied by `fromMs` that no leader applied before `toMs`. */
   covers(fromMs: number, toMs: number): boolean {
-    return this.#periods.some((period) => period.fromMs <= fromMs && toMs <= period.toMs);
+    const index = this.#appliedMs.findLastIndex((ms) => ms <= fromMs);
+    return index >= 0 && (this.#leaderAppliedMs[index] ?? toMs) >= toMs;
   }
 }

@@ -173,8 +173,8 @@ export class RunChecks {
     const report = checkHistory(history, {
       fastestServerClock: this.#plan.maxClockRate,
       toleranceMs: 1,
-      mayMissRevocation: (seenMs, sentMs) =>
-        this.#plan.settings.fastLeaseKeepAlive && this.#leaderLag.covers(seenMs, sentMs),
+      mayMissRevocation: (revokedMs, sentMs) =>
+        this.#plan.settings.fastLeaseKeepAlive && this.#leaderLag.covers(revokedMs, sentMs),
       ...(this.deliveredThrough === null ? {} : { deliveredThrough: this.deliveredThrough }),
     });
     if (report.violations.length > 0) {

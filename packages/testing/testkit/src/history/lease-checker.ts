@@ -28,10 +28,10 @@ export interface LeaseCheckOptions extends LeaseTiming {
   /** Defaults to 50. */
   readonly maxViolations?: number;
   /**
-   * Whether a renewal that was sent at `sentMs` may be unaware of a revocation that a client saw at
-   * `seenMs`. By default, none may.
+   * Whether a renewal that was sent at `sentMs` may be unaware of a LeaseRevoke that was
+   * acknowledged at `revokedMs`. By default, none may.
    */
-  readonly mayMissRevocation?: (seenMs: number, sentMs: number) => boolean;
+  readonly mayMissRevocation?: (revokedMs: number, sentMs: number) => boolean;
 }
 
 /** Evidence that a lease had expired or been revoked. */
@@ -134,22 +134,22 @@ function checkEnded(
   add: Add,
 ): void {
   let endedAt = Number.POSITIVE_INFINITY;
-  let endedMs = Number.POSITIVE_INFINITY;
+  let revokedMs: number | null = null;
   let how = "";
   let operations: readonly number[] = [];
   for (const end of ends) {
-    if (end.at < endedAt) ({ at: endedAt, ms: endedMs, text: how, operations } = end);
+    if (end.at < endedAt) ({ at: endedAt, text: how, operations } = end);
   }
   for (const revoke of lease.revokes) {
     if (revoke.outcome !== "done" || revoke.endedAt! >= endedAt) continue;
     endedAt = revoke.endedAt!;
-    endedMs = revoke.endedMs!;
+    revokedMs = revoke.endedMs!;
     how = "it was revoked";
     operations = [revoke.id];
   }
   for (const keepAlive of lease.keepAlives) {
     if (keepAlive.calledAt <= endedAt || (keepAlive.response?.TTL ?? 0) <= 0) continue;
-    if (options.mayMissRevocation?.(endedMs, keepAlive.calledMs) === true) continue;
+    if (revokedMs !== null && options.mayMissRevocation?.(revokedMs, keepAlive.calledMs)) continue;
     const text = `${operationText(keepAlive as Operation)}: answered TTL ${keepAlive.response!.TTL} after ${how}`;
     add("lease ended", text, [keepAlive.id, ...operations]);
   }
