@@ -9,8 +9,6 @@ import type { Administrator } from "./administrator.ts";
 import type { RunLoop } from "./run-loop.ts";
 
 const PROBE_TIMEOUT_MS = 1000;
-/** A leader that is not healed may remain short of CPU, and then needs seconds for each write. */
-const SLOW_LEADER_TIMEOUT_MS = 4000;
 export const PROBE_CLIENT = 1000;
 
 interface ProgressProbeOptions {
@@ -84,8 +82,7 @@ export class ProgressProbe {
       how();
       if (delayMs !== null) again(delayMs);
     };
-    const isLeaderSlow = (cluster.leader()?.eventCostMs ?? 0) > 0;
-    const timer = scheduler.after(isLeaderSlow ? SLOW_LEADER_TIMEOUT_MS : PROBE_TIMEOUT_MS, () => {
+    const timer = scheduler.after(PROBE_TIMEOUT_MS, () => {
       end(() => recorder.unknown(any, "probe timed out", nowMs()), 0);
       cancel();
     });
