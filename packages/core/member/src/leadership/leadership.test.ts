@@ -17,7 +17,10 @@ interface Site {
   connected: Map<bigint, number>;
 }
 
-function leadership(state: Partial<Site> = {}, options: { advances?: boolean } = {}) {
+function leadership(
+  state: Partial<Site> = {},
+  options: { advances?: boolean; preVote?: boolean } = {},
+) {
   const site: Site = {
     voters: [1n, 2n, 3n],
     leaderId: 0n,
@@ -28,10 +31,13 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
   const time = new FakeTime();
   /** How far the clock is ahead of the timers, to simulate a process pause. */
   const standing = { ms: 0 };
-  const calls = { ticks: 0, campaigns: 0 };
+  const calls = { ticks: 0, campaigns: 0, transfers: 0 };
   const node = {
     get term() {
       return site.term;
+    },
+    get lead() {
+      return site.leaderId;
     },
     lastIndex: 0,
     storedIndex: 0,
@@ -39,7 +45,11 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
     committedIndex: 0,
     tick: () => calls.ticks++,
     campaign: () => calls.campaigns++,
-    status: () => ({ configuration: { voters: site.voters, votersOutgoing: [] } }),
+    transferLeader: () => calls.transfers++,
+    status: () => ({
+      configuration: { voters: site.voters, votersOutgoing: [] },
+      progress: site.voters.map((id) => ({ id, isLearner: false, match: 0, state: "replicate" })),
+    }),
   };
   const metrics = { leaderChanges: new Counter(), heartbeatSendFailures: new Counter() };
   const { log, lines } = recordLog();
@@ -75,6 +85,7 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
       heartbeatIntervalMs: HEARTBEAT_MS,
       electionTimeoutMs: ELECTION_MS,
       initialElectionTickAdvance: options.advances ?? false,
+      preVote: options.preVote ?? true,
     },
   });
   const lead = (id: bigint): void => {
@@ -169,6 +180,42 @@ test("only a leader with followers reports a late heartbeat", () => {
     assert.equal(lines.length, isReported ? 1 : 0);
   }
 });
+
+test("the election timer runs slowly if pre-vote is off and neither a leader nor a quorum is reachable", () => {
+  for (const [preVote, state, ticks] of [
+    [false, {}, 2],
+    [true, {}, 14],
+    [false, { leaderId: 2n }, 14],
+    [false, { connected: new Map([[2n, 0]]) }, 14],
+  ] as const) {
+    const { part, time, calls } = leadership(state, { preVote });
+    part.start(() => {});
+    time.advance(14 * HEARTBEAT_MS);
+    assert.equal(calls.ticks, ticks);
+  }
+});
+
+// Each character is one tick: "." is late by less than the election timeout, and "L" by more.
+for (const [name, asFollower, asLeader, transfers] of [
+  ["hands over after three overdue ticks", "", "LLL", 1],
+  ["tries to hand over only once while it stays overloaded", "", "LLLLLLLLLLLL", 1],
+  ["stays if the overdue ticks are not consecutive", "", "LL.LL.LL", 0],
+  ["stays if it was already overloaded as a follower", "L", "LLLLLL", 0],
+  ["hands over if it has recovered in between", "L", "L.LLL", 1],
+] as const) {
+  test(`a leader ${name}`, () => {
+    const { part, time, standing, calls, lead } = leadership({ connected: new Map([[2n, 0]]) });
+    const ticks = asFollower + asLeader;
+    let next = 0;
+    part.start(() => {
+      if (next === asFollower.length) lead(1n);
+      if (next === ticks.length) part.stop();
+      standing.ms += ticks[next++] === "L" ? ELECTION_MS + 1 : ELECTION_MS - HEARTBEAT_MS;
+    });
+    time.advance(100 * HEARTBEAT_MS);
+    assert.deepEqual([next, calls.transfers], [ticks.length + 1, transfers]);
+  });
+}
 
 test("a leader is expected for two election timeouts after the last contact", () => {
   const { part, time, lead } = leadership();

@@ -31,6 +31,9 @@ const MAX_PAUSED_ELECTIONS = 5;
  */
 const HANDOVER_INTERVAL_ELECTIONS = 3;
 
+/** A leader hands over after this many consecutive ticks that each took over an election timeout. */
+const OVERLOADED_TICKS = 3;
+
 /** The interval at which a follower with pending requests tests its link to the leader. */
 const PROBE_TICKS = 3;
 
@@ -47,7 +50,7 @@ export interface LeadershipOptions {
   readonly timers: Timers;
   readonly settings: Pick<
     MemberSettings,
-    "heartbeatIntervalMs" | "electionTimeoutMs" | "initialElectionTickAdvance"
+    "heartbeatIntervalMs" | "electionTimeoutMs" | "initialElectionTickAdvance" | "preVote"
   >;
   readonly metrics: Pick<MemberMetrics, "leaderChanges" | "heartbeatSendFailures">;
   readonly logger: Logger;
@@ -65,6 +68,9 @@ export class Leadership implements Leading {
   #nextHandoverMs = Number.NEGATIVE_INFINITY;
   #isLeader = false;
   #ticksSinceProbe = 0;
+  #ticksWithoutQuorum = 0;
+  /** Consecutive ticks that took over an election timeout. Null if one of them was as a follower. */
+  #overdueTicks: number | null = 0;
   /** The term in which the current or last leader became known, and the time of that event. */
   #elected = { term: 0, atMs: Number.NEGATIVE_INFINITY };
   /** Until when an election is assumed to be in progress while no leader is known. */
@@ -275,14 +281,29 @@ export class Leadership implements Leading {
     if (node.term > this.#elected.term && links.hasQuorumSince(nowMs))
       this.#pause.observeTerm(node.term, node.status().hardState.vote !== 0n);
     loop.run(() => {
-      if (!this.#pause.takesTick({ hasLeader: node.lead !== 0n, isVoting: loop.isVoting })) {
+      const isPaused =
+        this.#pause.takesTick({ hasLeader: node.lead !== 0n, isVoting: loop.isVoting }) ||
+        this.#skipsTickWithoutQuorum(nowMs);
+      if (!isPaused) {
         node.tick();
         if (this.#advanceUntilMs !== null) this.#advanceElection(nowMs, this.#advanceUntilMs);
       }
       this.#watchDisk(nowMs, sinceMs);
+      this.#watchLoad(nowMs, sinceMs);
       readIndexes.tick(node, nowMs);
     });
     this.#afterTick(nowMs);
+  }
+
+  /**
+   * Without pre-vote, each campaign raises the term of the peers that receive it. A member that cannot
+   * reach a quorum therefore campaigns less often than any member that backs off. Otherwise the vote
+   * requests of the members that can win would always have a stale term.
+   */
+  #skipsTickWithoutQuorum(nowMs: number): boolean {
+    const { links, node, settings } = this.#options;
+    if (settings.preVote || node.lead !== 0n || links.hasQuorumSince(nowMs)) return false;
+    return ++this.#ticksWithoutQuorum % (MAX_PAUSED_ELECTIONS + 2) !== 0;
   }
 
   #holdProposalsIfCutOff(): void {
@@ -328,6 +349,19 @@ export class Leadership implements Leading {
       "stored-index": node.storedIndex,
       "committed-index": node.committedIndex,
     });
+  }
+
+  /**
+   * Reads cause heartbeats too, so the followers may never replace a leader that is short of CPU. It
+   * tries once to hand over. A member that was already late as a follower stays the leader, because all
+   * members may be overloaded.
+   */
+  #watchLoad(nowMs: number, elapsedMs: number): void {
+    const { logger, settings } = this.#options;
+    if (elapsedMs <= settings.electionTimeoutMs) this.#overdueTicks = 0;
+    else if (!this.#isLeader || this.#overdueTicks === null) this.#overdueTicks = null;
+    else if (++this.#overdueTicks === OVERLOADED_TICKS && this.#handOver(nowMs))
+      logger.warn("transferring leadership: this member is too slow to send heartbeats on time");
   }
 
   #peers(nowMs: number) {
