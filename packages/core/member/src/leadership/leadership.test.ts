@@ -204,7 +204,8 @@ for (const [name, asFollower, asLeader, transfers] of [
   ["hands over if it has recovered in between", "L", "L.LLL", 1],
 ] as const) {
   test(`a leader ${name}`, () => {
-    const { part, time, standing, calls, lead } = leadership({ connected: new Map([[2n, 0]]) });
+    const connected = new Map([[2n, 0]]);
+    const { part, time, standing, calls, lead, lines } = leadership({ connected });
     const ticks = asFollower + asLeader;
     let next = 0;
     part.start(() => {
@@ -214,6 +215,8 @@ for (const [name, asFollower, asLeader, transfers] of [
     });
     time.advance(100 * HEARTBEAT_MS);
     assert.deepEqual([next, calls.transfers], [ticks.length + 1, transfers]);
+    const warnings = lines.filter((line) => JSON.stringify(line).includes("transferring"));
+    assert.equal(warnings.length, transfers);
   });
 }
 
