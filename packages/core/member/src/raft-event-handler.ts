@@ -190,6 +190,7 @@ export class RaftEventHandler implements EffectLoopEvents {
     const { leaderSilenceMs, isolation } = leadership;
     this.#stallLog.tick(loop.syncAgeMs);
     this.#updateHold();
+    this.#parts.deferredReads.tick();
     this.#parts.learnerLag.tick(nowMs);
     loop.commits.tick(nowMs, { leaderSilenceMs, isIsolated: isolation.state !== "connected" });
     if (leadership.isLeader) loop.commits.leading(nowMs);

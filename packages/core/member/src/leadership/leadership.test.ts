@@ -31,7 +31,7 @@ function leadership(
   const time = new FakeTime();
   /** How far the clock is ahead of the timers, to simulate a process pause. */
   const standing = { ms: 0 };
-  const calls = { ticks: 0, campaigns: 0, transfers: 0 };
+  const calls = { ticks: 0, campaigns: 0 };
   const node = {
     get term() {
       return site.term;
@@ -45,11 +45,7 @@ function leadership(
     committedIndex: 0,
     tick: () => calls.ticks++,
     campaign: () => calls.campaigns++,
-    transferLeader: () => calls.transfers++,
-    status: () => ({
-      configuration: { voters: site.voters, votersOutgoing: [] },
-      progress: site.voters.map((id) => ({ id, isLearner: false, match: 0, state: "replicate" })),
-    }),
+    status: () => ({ configuration: { voters: site.voters, votersOutgoing: [] } }),
   };
   const metrics = { leaderChanges: new Counter(), heartbeatSendFailures: new Counter() };
   const { log, lines } = recordLog();
@@ -195,30 +191,21 @@ test("the election timer runs slowly if pre-vote is off and neither a leader nor
   }
 });
 
-// Each character is one tick: "." is late by less than the election timeout, and "L" by more.
-for (const [name, asFollower, asLeader, transfers] of [
-  ["hands over after three overdue ticks", "", "LLL", 1],
-  ["tries to hand over only once while it stays overloaded", "", "LLLLLLLLLLLL", 1],
-  ["stays if the overdue ticks are not consecutive", "", "LL.LL.LL", 0],
-  ["stays if it was already overloaded as a follower", "L", "LLLLLL", 0],
-  ["hands over if it has recovered in between", "L", "L.LLL", 1],
-] as const) {
-  test(`a leader ${name}`, () => {
-    const connected = new Map([[2n, 0]]);
-    const { part, time, standing, calls, lead, lines } = leadership({ connected });
-    const ticks = asFollower + asLeader;
-    let next = 0;
-    part.start(() => {
-      if (next === asFollower.length) lead(1n);
-      if (next === ticks.length) part.stop();
-      standing.ms += ticks[next++] === "L" ? ELECTION_MS + 1 : ELECTION_MS - HEARTBEAT_MS;
-    });
-    time.advance(100 * HEARTBEAT_MS);
-    assert.deepEqual([next, calls.transfers], [ticks.length + 1, transfers]);
-    const warnings = lines.filter((line) => JSON.stringify(line).includes("transferring"));
-    assert.equal(warnings.length, transfers);
-  });
-}
+test("only a running leader is overloaded, from an election timeout after its last tick", () => {
+  const { part, time, standing, lead } = leadership();
+  part.start(() => {});
+  lead(1n);
+  time.advance(HEARTBEAT_MS);
+  standing.ms = ELECTION_MS;
+  assert.equal(part.isOverloaded, false);
+  standing.ms++;
+  assert.equal(part.isOverloaded, true);
+  lead(2n);
+  assert.equal(part.isOverloaded, false);
+  lead(1n);
+  part.stop();
+  assert.equal(part.isOverloaded, false, "no tick would pass on a deferred read");
+});
 
 test("a leader is expected for two election timeouts after the last contact", () => {
   const { part, time, lead } = leadership();

@@ -31,9 +31,6 @@ const MAX_PAUSED_ELECTIONS = 5;
  */
 const HANDOVER_INTERVAL_ELECTIONS = 3;
 
-/** A leader hands over after this many consecutive ticks that each took over an election timeout. */
-const OVERLOADED_TICKS = 3;
-
 /** The interval at which a follower with pending requests tests its link to the leader. */
 const PROBE_TICKS = 3;
 
@@ -69,8 +66,6 @@ export class Leadership implements Leading {
   #isLeader = false;
   #ticksSinceProbe = 0;
   #ticksWithoutQuorum = 0;
-  /** Consecutive ticks that took over an election timeout. Null if one of them was as a follower. */
-  #overdueTicks: number | null = 0;
   /** The term in which the current or last leader became known, and the time of that event. */
   #elected = { term: 0, atMs: Number.NEGATIVE_INFINITY };
   /** Until when an election is assumed to be in progress while no leader is known. */
@@ -146,6 +141,11 @@ export class Leadership implements Leading {
 
   get isTicking(): boolean {
     return this.#ticker.isOnTime;
+  }
+
+  /** Whether this member leads, and its last tick was more than an election timeout ago. */
+  get isOverloaded(): boolean {
+    return this.#isLeader && this.#ticker.sinceTickMs > this.#options.settings.electionTimeoutMs;
   }
 
   get expectsLeader(): boolean {
@@ -289,7 +289,6 @@ export class Leadership implements Leading {
         if (this.#advanceUntilMs !== null) this.#advanceElection(nowMs, this.#advanceUntilMs);
       }
       this.#watchDisk(nowMs, sinceMs);
-      this.#watchLoad(nowMs, sinceMs);
       readIndexes.tick(node, nowMs);
     });
     this.#afterTick(nowMs);
@@ -349,19 +348,6 @@ export class Leadership implements Leading {
       "stored-index": node.storedIndex,
       "committed-index": node.committedIndex,
     });
-  }
-
-  /**
-   * Reads cause heartbeats too, so the followers may never replace a leader that is short of CPU. It
-   * tries once to hand over. A member that was already late as a follower stays the leader, because all
-   * members may be overloaded.
-   */
-  #watchLoad(nowMs: number, elapsedMs: number): void {
-    const { logger, settings } = this.#options;
-    if (elapsedMs <= settings.electionTimeoutMs) this.#overdueTicks = 0;
-    else if (!this.#isLeader || this.#overdueTicks === null) this.#overdueTicks = null;
-    else if (++this.#overdueTicks === OVERLOADED_TICKS && this.#handOver(nowMs))
-      logger.warn("transferring leadership: this member is too slow to send heartbeats on time");
   }
 
   #peers(nowMs: number) {

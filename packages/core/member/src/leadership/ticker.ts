@@ -38,6 +38,11 @@ export class Ticker {
     return clock.monotonicMs() - this.#tickedMs <= MAX_LATE_TICKS * intervalMs;
   }
 
+  /** The time since the last tick, or 0 if no tick will follow. */
+  get sinceTickMs(): number {
+    return this.#timer === null ? 0 : this.#options.clock.monotonicMs() - this.#tickedMs;
+  }
+
   start(): void {
     const { clock, timers, intervalMs } = this.#options;
     this.#expectedMs = clock.monotonicMs();
@@ -47,6 +52,7 @@ export class Ticker {
 
   stop(): void {
     this.#timer?.cancel();
+    this.#timer = null;
   }
 
   readonly #tick = (): void => {

@@ -7,6 +7,7 @@ import type { IncomingSnapshots } from "../snapshots/incoming-snapshots.ts";
 import type { OutgoingSnapshots } from "../snapshots/outgoing-snapshots.ts";
 import type { AppendStatistics } from "./append-statistics.ts";
 import type { CommitNotices } from "./commit-notices.ts";
+import type { DeferredReads } from "./deferred-reads.ts";
 import type { StoreBacklog } from "./store-backlog.ts";
 
 export interface PeerReceiverParts {
@@ -17,6 +18,7 @@ export interface PeerReceiverParts {
   readonly appends: AppendStatistics;
   readonly notices: CommitNotices;
   readonly backlog: StoreBacklog;
+  readonly deferredReads: DeferredReads;
   readonly selfRemoval: { leave(delayMs: number): void };
   readonly peerConnected: (id: bigint) => void;
   readonly peerDown: (id: bigint) => void;
@@ -28,7 +30,7 @@ export function createPeerReceiver(parts: PeerReceiverParts): PeerReceiver {
     receive: (messages, backlogMs) => {
       appends.countReceived(messages);
       notices.received(messages);
-      loop.receive(backlog.admit(messages), backlogMs);
+      loop.receive(parts.deferredReads.admit(backlog.admit(messages)), backlogMs);
     },
     openSnapshot: (message, format) => incoming.open(message, format),
     isRemoved: (id) => store.members.isRemoved(id),

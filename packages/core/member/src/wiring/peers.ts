@@ -8,6 +8,7 @@ import { Leadership } from "../leadership/leadership.ts";
 import { LeadershipTransfer } from "../leadership/leadership-transfer.ts";
 import { AppendStatistics } from "../peers/append-statistics.ts";
 import { CommitNotices } from "../peers/commit-notices.ts";
+import { DeferredReads } from "../peers/deferred-reads.ts";
 import { PeerGate } from "../peers/peer-gate.ts";
 import { PeerLinks } from "../peers/peer-links.ts";
 import { createPeerReceiver } from "../peers/peer-receiver.ts";
@@ -32,6 +33,7 @@ export function createPeers(context: MemberContext, log: LogParts) {
     releases: PeerReleases;
     links: PeerLinks;
     failover: FastFailover;
+    leadership: Leadership;
   }>();
 
   const { incoming, outgoing } = createSnapshotTransfers(context, log);
@@ -43,6 +45,10 @@ export function createPeers(context: MemberContext, log: LogParts) {
     loop,
     rejected: (proposal) => loop.reject(proposal),
   });
+  const deferredReads = new DeferredReads({
+    isOverloaded: () => later.target.leadership.isOverloaded,
+    receive: (messages) => loop.receive(messages),
+  });
   const receiver = createPeerReceiver({
     store,
     loop,
@@ -51,6 +57,7 @@ export function createPeers(context: MemberContext, log: LogParts) {
     appends,
     notices,
     backlog,
+    deferredReads,
     selfRemoval,
     peerConnected: (peerId) => void later.target.releases.connected(peerId),
     peerDown: (peerId) => later.target.failover.peerDown(peerId),
@@ -80,12 +87,13 @@ export function createPeers(context: MemberContext, log: LogParts) {
     notices,
   });
   const failover = stops.tasks.use(new FastFailover({ ...context, node, loop, links }));
-  later.resolve({ releases, links, failover });
 
   const isRestoring = (): boolean => incoming.isReceiving || loop.isReplacingStore;
   const leadership = stops.tasks.use(
     new Leadership({ ...context, node, loop, links, readIndexes, isRestoring }),
   );
+  later.resolve({ releases, links, failover, leadership });
+
   const transfer = new LeadershipTransfer({ node, loop });
   const progress = () => node.status().progress;
   const recentLog = new RecentLog({
@@ -110,6 +118,7 @@ export function createPeers(context: MemberContext, log: LogParts) {
     appends,
     notices,
     backlog,
+    deferredReads,
     releases,
     links,
     failover,
