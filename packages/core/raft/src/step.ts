@@ -142,9 +142,10 @@ function handleLowerTerm(core: Core, message: Message): void {
   const { term } = core;
   const { type } = message;
   const isFromLeader = type === MessageType.MsgApp || type === MessageType.MsgHeartbeat;
-  if (isFromLeader && (core.config.checkQuorum || core.config.preVote)) {
+  if (isFromLeader && (core.config.checkQuorum || core.config.preVote || !core.isPromotable())) {
     // A stale leader would not learn the new term from vote requests, because leader leases and
-    // pre-vote suppress them. An empty response with this term makes it step down.
+    // pre-vote suppress them, or this member sends none. An empty response with this term makes it
+    // step down.
     core.send(createMessage(MessageType.MsgAppResp, message.from));
     return;
   }
@@ -153,6 +154,11 @@ function handleLowerTerm(core: Core, message: Message): void {
   if (type === MessageType.MsgPreVote) {
     // Reject explicitly. Otherwise a cluster in which only some members use pre-vote could
     // deadlock.
+    rejectVote(core, message);
+    return;
+  }
+  if (type === MessageType.MsgVote && !core.config.preVote && core.lead === NONE) {
+    // A member that the candidate does not hear can keep this term ahead of the candidate's forever.
     rejectVote(core, message);
     return;
   }

@@ -35,6 +35,10 @@ test("one seed in ten keeps every invariant through a long run", () => {
   for (const seed of testSeeds("10")) if (seed % 10 === 0) runSeed(seed, LONG_STEPS);
 });
 
+test("a removed member that campaigns does not keep the only electable member's term stale", () => {
+  assert.equal(randomRun(802983830, LONG_STEPS).isStuck, false);
+});
+
 test("followers catch up on a long log, one entry at a time", () => {
   assert.equal(randomRun(2053636030, LONG_STEPS).isStuck, false);
 });
