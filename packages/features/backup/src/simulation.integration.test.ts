@@ -54,3 +54,8 @@ test("the entries after a first snapshot that arrived late are archived or repor
 
 test("the archive has a member's last write if it stops while it starts a new chain", () =>
   simulateBackups(new FaultWorld(1908063257)));
+
+for (const seed of [1064631066, 349968357]) {
+  test(`retention keeps recent objects if a clock jumps back in an emptied archive (${seed})`, () =>
+    simulateBackups(new FaultWorld(seed)));
+}

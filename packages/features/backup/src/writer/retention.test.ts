@@ -238,6 +238,34 @@ test("retention is not affected by a wall clock that jumps forward", async () =>
   assert.ok((await clean(sketch, 48)).removedCount > 0);
 });
 
+test("a backward clock jump expires nothing in a chain whose archive clock has restarted", async () => {
+  const sketch = new SketchedArchive();
+  sketch.startChain();
+  sketch.jumpClock(-100);
+  for (let i = 0; i < 3; i++) {
+    sketch.segment(1, 1);
+    sketch.full();
+  }
+  // The member that applies the retention has a correct wall clock and an older archive clock.
+  sketch.jumpClock(100);
+  sketch.archiveClockMs += 1000 * HOUR_MS;
+  assert.equal((await clean(sketch, 48)).removedCount, 0);
+  sketch.write(0, 48);
+  assert.ok((await clean(sketch, 48)).removedCount > 0);
+});
+
+test("a snapshot with a time in the future does not suspend retention", async () => {
+  const sketch = new SketchedArchive();
+  sketch.jumpClock(10_000);
+  sketch.startChain();
+  sketch.jumpClock(-10_000);
+  for (let i = 0; i < 8; i++) {
+    sketch.segment(1, 6);
+    sketch.full();
+  }
+  assert.ok((await clean(sketch, 12)).removedCount > 0);
+});
+
 test("retention does not shorten a chain that an unreadable later chain may protect", async () => {
   const sketch = everySixHours(2);
   Object.assign(sketch, { index: 5, revision: 1 });

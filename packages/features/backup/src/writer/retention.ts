@@ -64,9 +64,11 @@ export function planRetention(
 ): Removal[] {
   const usable = allChains.filter(isUsable);
   const own = usable.filter((chain) => isSameCluster(clusterOf(chain), policy.clusterId));
-  const recent = own
-    .flatMap(({ fulls }) => fulls)
-    .filter(({ archiveClockMs = 0 }) => now.archiveClockMs - archiveClockMs < policy.windowMs);
+  const isRecent = ({ archiveClockMs = 0, timeMs }: Manifest): boolean =>
+    now.archiveClockMs - archiveClockMs < policy.windowMs ||
+    // A time in the future is wrong, and must not suspend retention until then.
+    (timeMs <= now.timeMs + CLOCK_TOLERANCE_MS && now.timeMs - timeMs < policy.windowMs);
+  const recent = own.flatMap(({ fulls }) => fulls).filter(isRecent);
   // Both clocks must agree, so that no jump of the wall clock expires a recent snapshot. A writer that
   // could not list the archive restarts its archive clock, so the earlier states must be old too.
   const isExpired = (full: Manifest): boolean =>
