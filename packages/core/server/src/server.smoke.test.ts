@@ -235,12 +235,13 @@ test("a member calls awaitingLeader once, and only if it has to wait for a leade
     `--initial-advertise-peer-urls=${url}`,
     `--initial-cluster=a=${urls[0]},b=${urls[1]}`,
   ];
-  const servers = await Promise.all([
-    start("alone", []),
-    start("a", flagsOf(urls[0]!)),
-    start("b", flagsOf(urls[1]!)),
-  ]);
-  await Promise.all(servers.map((server) => server.stop()));
+  // After a slow sync, even a sole voter waits for its vote. The WAL times its syncs with this clock.
+  const frozenMs = performance.now();
+  const now = t.mock.method(performance, "now", () => frozenMs);
+  const alone = await start("alone", []);
+  now.mock.restore();
+  const pair = await Promise.all([start("a", flagsOf(urls[0]!)), start("b", flagsOf(urls[1]!))]);
+  await Promise.all([alone, ...pair].map((server) => server.stop()));
   assert.deepEqual(waiting.sort(), ["a", "b"]);
 });
 
