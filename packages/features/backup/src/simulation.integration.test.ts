@@ -55,7 +55,7 @@ test("the entries after a first snapshot that arrived late are archived or repor
 test("the archive has a member's last write if it stops while it starts a new chain", () =>
   simulateBackups(new FaultWorld(1908063257)));
 
-for (const seed of [1064631066, 349968357]) {
-  test(`retention keeps recent objects if a clock jumps back in an emptied archive (${seed})`, () =>
+for (const seed of [1064631066, 349968357, 1732967373]) {
+  test(`retention keeps recent objects if the clock of a lagging writer jumps back (${seed})`, () =>
     simulateBackups(new FaultWorld(seed)));
 }

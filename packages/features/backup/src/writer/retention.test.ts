@@ -238,7 +238,7 @@ test("retention is not affected by a wall clock that jumps forward", async () =>
   assert.ok((await clean(sketch, 48)).removedCount > 0);
 });
 
-test("a backward clock jump expires nothing in a chain whose archive clock has restarted", async () => {
+test("a backward clock jump expires nothing in a chain whose archive clock is behind", async () => {
   const sketch = new SketchedArchive();
   sketch.startChain();
   sketch.jumpClock(-100);
@@ -246,11 +246,12 @@ test("a backward clock jump expires nothing in a chain whose archive clock has r
     sketch.segment(1, 1);
     sketch.full();
   }
-  // The member that applies the retention has a correct wall clock and an older archive clock.
+  // The member that applies the retention has a correct wall clock, and its archive clock is ahead.
   sketch.jumpClock(100);
   sketch.archiveClockMs += 1000 * HOUR_MS;
   assert.equal((await clean(sketch, 48)).removedCount, 0);
-  sketch.write(0, 48);
+  sketch.archiveClockMs -= 1000 * HOUR_MS;
+  sketch.heartbeat(48);
   assert.ok((await clean(sketch, 48)).removedCount > 0);
 });
 

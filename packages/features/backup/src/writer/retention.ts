@@ -15,6 +15,7 @@ import {
   isEndKnown,
   isSameCluster,
   isUsable,
+  lastConfirmed,
   type Manifest,
   manifestName,
   orObjectError,
@@ -64,15 +65,15 @@ export function planRetention(
 ): Removal[] {
   const usable = allChains.filter(isUsable);
   const own = usable.filter((chain) => isSameCluster(clusterOf(chain), policy.clusterId));
-  const isRecent = ({ archiveClockMs = 0, timeMs }: Manifest): boolean =>
-    now.archiveClockMs - archiveClockMs < policy.windowMs ||
-    // A time in the future is wrong, and must not suspend retention until then.
-    (timeMs <= now.timeMs + CLOCK_TOLERANCE_MS && now.timeMs - timeMs < policy.windowMs);
-  const recent = own.flatMap(({ fulls }) => fulls).filter(isRecent);
+  const recent = own
+    .flatMap(({ fulls }) => fulls)
+    .filter(({ archiveClockMs = 0 }) => now.archiveClockMs - archiveClockMs < policy.windowMs);
+  const backdated = new Set(own.flatMap((chain) => recentBackdated(chain, policy.windowMs)));
   // Both clocks must agree, so that no jump of the wall clock expires a recent snapshot. A writer that
   // could not list the archive restarts its archive clock, so the earlier states must be old too.
   const isExpired = (full: Manifest): boolean =>
     now.timeMs - full.timeMs >= policy.windowMs &&
+    !backdated.has(full) &&
     !recent.some((one) => one === full || (one.index < full.index && one.revision < full.revision));
   const kept = fullsToKeep(own, policy.keepDaily, isExpired);
   // Keep a full snapshot of the chain that followed a reset. Otherwise the reset could no longer be
@@ -116,6 +117,19 @@ export function planRetention(
   return removals.filter(
     ({ fulls, segments, strays }) => fulls.length + segments.length + strays.length > 0,
   );
+}
+
+/**
+ * Returns the snapshots that follow a backward jump of the wall clock, and that their own chain does not
+ * show to be old. Another writer's archive clock cannot decide that, because it may be ahead.
+ */
+function recentBackdated(chain: UsableChain, windowMs: number): Manifest[] {
+  const { archiveClockMs: endMs = 0 } = lastConfirmed(chain);
+  let latestMs = chain.fulls[0].chainStart.timeMs;
+  return chain.fulls.filter(({ timeMs, archiveClockMs = 0 }) => {
+    latestMs = Math.max(latestMs, timeMs);
+    return timeMs < latestMs - CLOCK_TOLERANCE_MS && endMs - archiveClockMs < windowMs;
+  });
 }
 
 /**
