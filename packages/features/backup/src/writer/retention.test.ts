@@ -240,6 +240,7 @@ test("retention is not affected by a wall clock that jumps forward", async () =>
 
 test("a backward clock jump expires nothing in a chain whose archive clock is behind", async () => {
   const sketch = new SketchedArchive();
+  sketch.write(0, 100);
   sketch.startChain();
   sketch.jumpClock(-100);
   for (let i = 0; i < 3; i++) {
