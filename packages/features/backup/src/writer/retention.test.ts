@@ -256,16 +256,35 @@ test("a backward clock jump expires nothing in a chain whose archive clock is be
   assert.ok((await clean(sketch, 48)).removedCount > 0);
 });
 
-test("a snapshot with a time in the future does not suspend retention", async () => {
+test("chains that each start with a time in the future do not suspend retention", async () => {
   const sketch = new SketchedArchive();
-  sketch.jumpClock(10_000);
+  for (let chains = 0; chains < 4; chains++) {
+    sketch.jumpClock(10_000);
+    sketch.startChain();
+    sketch.jumpClock(-10_000);
+    for (let i = 0; i < 4; i++) {
+      sketch.segment(1, 6);
+      sketch.full();
+    }
+  }
+  assert.ok((await clean(sketch, 48)).removedCount > 0);
+});
+
+test("a backdated snapshot of a replaced chain is kept as a daily snapshot", async () => {
+  const sketch = new SketchedArchive();
   sketch.startChain();
-  sketch.jumpClock(-10_000);
-  for (let i = 0; i < 8; i++) {
+  sketch.jumpClock(-100);
+  sketch.segment(1, 1);
+  const { chain, index } = sketch.full();
+  sketch.jumpClock(100);
+  sketch.write(1, 1);
+  sketch.startChain();
+  for (let i = 0; i < 12; i++) {
     sketch.segment(1, 6);
     sketch.full();
   }
-  assert.ok((await clean(sketch, 12)).removedCount > 0);
+  assert.ok((await clean(sketch, 48, 30)).removedCount > 0);
+  assert.ok(namesOf(sketch).includes(manifestName(chain, index)));
 });
 
 test("retention does not shorten a chain that an unreadable later chain may protect", async () => {

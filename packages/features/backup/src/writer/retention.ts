@@ -68,12 +68,10 @@ export function planRetention(
   const recent = own
     .flatMap(({ fulls }) => fulls)
     .filter(({ archiveClockMs = 0 }) => now.archiveClockMs - archiveClockMs < policy.windowMs);
-  const backdated = new Set(own.flatMap((chain) => recentBackdated(chain, policy.windowMs)));
   // Both clocks must agree, so that no jump of the wall clock expires a recent snapshot. A writer that
   // could not list the archive restarts its archive clock, so the earlier states must be old too.
   const isExpired = (full: Manifest): boolean =>
     now.timeMs - full.timeMs >= policy.windowMs &&
-    !backdated.has(full) &&
     !recent.some((one) => one === full || (one.index < full.index && one.revision < full.revision));
   const kept = fullsToKeep(own, policy.keepDaily, isExpired);
   // Keep a full snapshot of the chain that followed a reset. Otherwise the reset could no longer be
@@ -82,6 +80,8 @@ export function planRetention(
     const witness = resetAfter(chain, usable)?.fulls.at(-1);
     if (witness !== undefined) kept.add(witness);
   }
+  const backdated = new Set(own.flatMap((chain) => recentBackdated(chain, policy.windowMs, now)));
+  const mayReplace = (full: Manifest): boolean => isExpired(full) && !backdated.has(full);
   const removals: Removal[] = [];
   for (const chain of own) {
     if (resetAfter(chain, usable) !== undefined) continue;
@@ -91,9 +91,9 @@ export function planRetention(
     const superseding = supersedingFull(
       chain,
       usable,
-      (full) => isExpired(full) && isPastEnd(full),
+      (full) => mayReplace(full) && isPastEnd(full),
     );
-    const replacement = superseding ?? chain.fulls.findLast(isExpired);
+    const replacement = superseding ?? chain.fulls.findLast(mayReplace);
     if (replacement === undefined) continue;
     const limit = superseding === undefined ? replacement.index : Number.POSITIVE_INFINITY;
     removals.push({
@@ -123,11 +123,13 @@ export function planRetention(
  * Returns the snapshots that follow a backward jump of the wall clock, and that their own chain does not
  * show to be old. Another writer's archive clock cannot decide that, because it may be ahead.
  */
-function recentBackdated(chain: UsableChain, windowMs: number): Manifest[] {
+function recentBackdated(chain: UsableChain, windowMs: number, now: Now): Manifest[] {
   const { archiveClockMs: endMs = 0 } = lastConfirmed(chain);
-  let latestMs = chain.fulls[0].chainStart.timeMs;
+  // A time in the future is itself wrong, so it is no evidence against the later ones.
+  const plausible = (timeMs: number): number => (timeMs <= now.timeMs ? timeMs : 0);
+  let latestMs = plausible(chain.fulls[0].chainStart.timeMs);
   return chain.fulls.filter(({ timeMs, archiveClockMs = 0 }) => {
-    latestMs = Math.max(latestMs, timeMs);
+    latestMs = Math.max(latestMs, plausible(timeMs));
     return timeMs < latestMs - CLOCK_TOLERANCE_MS && endMs - archiveClockMs < windowMs;
   });
 }
