@@ -59,3 +59,6 @@ for (const seed of [1064631066, 349968357, 1732967373]) {
   test(`retention keeps recent objects if the clock of a lagging writer jumps back (${seed})`, () =>
     simulateBackups(new FaultWorld(seed)));
 }
+
+test("a hole is filled although a listing omits a file of the new chain's first snapshot", () =>
+  simulateBackups(new FaultWorld(1232569615)));
