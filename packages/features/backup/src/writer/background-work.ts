@@ -57,7 +57,9 @@ export class BackgroundWork {
     if (writer !== null && isIntact() && (isListingDue || !this.#backfill.hasRunFor(writer))) {
       const list = isListingDue ? () => this.#chain.checkedListing(writer) : undefined;
       await this.#status.record("listing", () => this.#backfill.run(writer, list));
-      this.#postpone("listing", LISTING_CHECK_INTERVALS * settings.segmentIntervalMs);
+      // An incomplete search is repeated at every sync, and must not keep the check from becoming due.
+      if (isListingDue || this.#backfill.hasRunFor(writer))
+        this.#postpone("listing", LISTING_CHECK_INTERVALS * settings.segmentIntervalMs);
     }
     if (mayRun("retention") && isIntact())
       await this.#run("retention", () => this.#removeExpired());
