@@ -260,3 +260,16 @@ test("a failed probe is repeated for the objects that it has found", async () =>
   objects.delete(segments[1]);
   assert.deepEqual(await probe(), segments.slice(0, 2));
 });
+
+test("the loss of the only snapshot is noticed if it precedes the first search for holes", async () => {
+  const { world, cluster, store, checks, names, write } = await start({ verifyIntervalMs: 0 });
+  const { members } = cluster;
+  for (const member of members) member.process?.kill();
+  for (const member of members) member.start();
+  const hasResumed = () => world.trace.some((line) => line.includes("resumed the backup chain"));
+  for (let ms = 0; ms < 10 * INTERVAL_MS && !hasResumed(); ms++) await world.run(1);
+  assert.ok(hasResumed());
+  for (const name of names(".db.gz")) store.objects.delete(name);
+  await write(60);
+  await checks.checkLatest("repair", cluster.lastIndex - 4, "");
+});
