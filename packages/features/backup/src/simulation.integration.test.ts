@@ -33,6 +33,7 @@ for (const [seed, fault] of [
   [9004446, "a shorter segment overlaps an unreadable one"],
   [9004783, "a segment before the time is both corrupt and unreadable"],
   [9004847, "a wrong clock makes a chain look replaced"],
+  [324804566, "an unreadable manifest hides a clock jump long before the time"],
 ] as const) {
   test(`hosts select the same index if ${fault}`, () => simulateDenials(new FaultWorld(seed)));
 }
