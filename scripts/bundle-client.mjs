@@ -1,6 +1,9 @@
 // Writes the client library as dist/client.mjs and dist/client.cjs. The packages `kvorum` and
 // `kvorum-client` both publish these two files. They are self-contained and import only Node's built-in
 // modules, so that applications can bundle them and run them on other runtimes.
+//
+// The ES module is a complete bundle, not a wrapper around the CommonJS file. With a wrapper, esbuild's
+// ES module output fails at the first require() of a built-in module, and Rollup needs a plugin.
 
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -19,8 +22,7 @@ const options = {
   conditions: [SOURCE_CONDITION],
   target: "node20",
   define: { BUILD_COMMIT: JSON.stringify(commit) },
-  // Minify to keep kvorum-client, which contains both formats, under 1 MB. Keep names so that stack
-  // traces stay readable.
+  // Minify, because kvorum-client contains both formats. Keep names so that stack traces stay readable.
   minify: true,
   keepNames: true,
   lineLimit: 400,

@@ -54,7 +54,7 @@ export function packClient({ folder, work }) {
     cpSync(join(root, path), join(stage, path));
   }
   cpSync(join(root, "deploy/client/README.md"), join(stage, "README.md"));
-  // Tabs save 10 kB of a package that must stay under 1 MB.
+  // Tabs make the declarations 10 kB smaller.
   writeDeclarations([CLIENT_MODULE], join(stage, "dist/types"), { indent: "\t" });
   const { version, keywords, license, type, engines, main, types, exports } = readManifest();
   const manifest = {

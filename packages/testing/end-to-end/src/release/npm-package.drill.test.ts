@@ -189,7 +189,8 @@ test("kvorum-client is small, self-contained and can be bundled in both formats"
     if (statSync(path).isFile()) bytes += statSync(path).size;
     if (name.endsWith(".d.ts")) assert.doesNotMatch(readFileSync(path, "utf8"), /@internal/, name);
   }
-  assert.ok(bytes < 1_000_000, `${bytes} bytes`);
+  // The limit detects server code or a dependency that was bundled by mistake.
+  assert.ok(bytes < 1_250_000, `${bytes} bytes`);
 
   const source =
     'import { Etcd } from "kvorum-client"; new Etcd("127.0.0.1:1").close(); console.log(Etcd.name);';
