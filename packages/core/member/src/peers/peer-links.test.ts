@@ -5,8 +5,10 @@ import type { Member, Store } from "@kvorum/store";
 import type { AppendStatistics } from "./append-statistics.ts";
 import { PeerLinks } from "./peer-links.ts";
 
-function links(ids: readonly bigint[]) {
-  let list = ids.map((id) => ({ id, peerUrls: [`http://${id}`] }) as unknown as Member);
+function links(ids: readonly bigint[], { learnerId = 0n, connectedId = 0n } = {}) {
+  let list = ids.map(
+    (id) => ({ id, isLearner: id === learnerId, peerUrls: [`http://${id}`] }) as unknown as Member,
+  );
   const calls: string[] = [];
   const members = {
     get list() {
@@ -21,6 +23,7 @@ function links(ids: readonly bigint[]) {
     loop: { syncAgeMs: 0 },
     store: { members } as unknown as Store,
     transport: {
+      activeSinceMs: (id: bigint) => (id === connectedId ? 0 : null),
       addPeer: (id: bigint) => void calls.push(`add ${id}`),
       removePeer: (id: bigint) => void calls.push(`disconnect ${id}`),
     } as unknown as PeerTransport,
@@ -45,4 +48,10 @@ test("no state is kept for a member removed by a conf change or a snapshot", () 
   remove(3n);
   part.replaced();
   assert.deepEqual(took(), ["disconnect 3", "no statistics of 3", "no snapshot for 3"]);
+});
+
+test("neither the local member nor a learner counts as an active voter", () => {
+  const hasActiveVoter = (connectedId: bigint) =>
+    links([1n, 2n, 3n], { learnerId: 3n, connectedId }).part.hasActiveVoter;
+  assert.deepEqual([0n, 2n, 3n].map(hasActiveVoter), [false, true, false]);
 });

@@ -123,6 +123,14 @@ export class PeerLinks {
     return connected > Math.floor(voters.length / 2);
   }
 
+  /** Whether any other voter is connected. */
+  get hasActiveVoter(): boolean {
+    const { localId, store } = this.#options;
+    return store.members.list.some(
+      ({ id, isLearner }) => !isLearner && id !== localId && this.isActive(id),
+    );
+  }
+
   /** The other voter that has been connected the longest and is not stalled, or null. */
   get longestActiveVoter(): bigint | null {
     const { localId, store } = this.#options;

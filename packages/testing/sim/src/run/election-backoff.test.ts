@@ -43,3 +43,17 @@ test("a long time without a quorum does not delay the election that follows it",
     assert.notEqual(cluster.leader(), null, `variant ${variant}`);
   }
 });
+
+test("a member that already campaigns through one peer does not delay the election after a crash", async () => {
+  for (const variant of VARIANTS) {
+    const scripted = await start(5, { preVote: false });
+    const { cluster, leader, followers, run, cut } = scripted;
+    const [outsider, , ...unreached] = followers.map((_, i) => followers[(i + variant) % 4]!);
+    await writeSome(scripted, variant);
+    for (const member of [leader, ...unreached]) cut(outsider!, member);
+    await run(8 * ELECTION_TIMEOUT_MS);
+    cluster.crash(leader, "power");
+    await run(5 * ELECTION_TIMEOUT_MS);
+    assert.notEqual(cluster.leader(), null, `variant ${variant}`);
+  }
+});
