@@ -141,6 +141,32 @@ test("a malformed later list is skipped and reported once", async (t) => {
   assert.throws(() => run(Buffer.concat([pem(badName.subarray(0, 50)), pem(first)])), DerError);
 });
 
+test("a truncated first PEM list applies completely or is an error", async () => {
+  const authority = await Authority.create();
+  const revoked = await authority.issue({ commonName: "revoked" });
+  const first = String(pem(Buffer.from(await authority.revoke([revoked], "der"))));
+  const second = pem(listBy("team", "02"));
+  const outcomes = new Set<string>();
+  const header = "-----BEGIN X509 CRL-----\n";
+  for (
+    let length = first.indexOf(header) + header.length;
+    length <= first.indexOf("-----END");
+    length++
+  ) {
+    const file = Buffer.concat([Buffer.from(`${first.slice(0, length)}\n`), second]);
+    try {
+      assert.deepEqual(run(file).result, [BigInt(revoked.serialNumber), 2n], `${length} bytes`);
+      outcomes.add(
+        length < first.indexOf("-----END") - 8 ? "applies without a signature" : "applies",
+      );
+    } catch (error) {
+      if (!(error instanceof DerError)) throw error;
+      outcomes.add("error");
+    }
+  }
+  assert.deepEqual([...outcomes], ["error", "applies without a signature", "applies"]);
+});
+
 /** Returns the issuers and serial numbers that are rejected, out of nine certificates. */
 function rejectedBy(revoked: RevokedSerials): string[] {
   return ["root", "team", "other"].flatMap((issuerCommonName) =>
