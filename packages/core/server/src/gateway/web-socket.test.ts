@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createRequire } from "node:module";
 import { Socket } from "node:net";
 import { after, before, beforeEach, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
@@ -179,4 +181,15 @@ test("access checks run before the upgrade", async () => {
   } finally {
     await strict.stop();
   }
+});
+
+test("the WebSocket library copies a fragment instead of retaining the chunk that contained it", async () => {
+  const { Receiver } = createRequire(import.meta.url)("ws");
+  const receiver = new Receiver();
+  const message = once(receiver, "message");
+  const chunk = Buffer.from("\x01\x01a", "latin1");
+  receiver.write(chunk);
+  chunk.fill("!");
+  receiver.write(Buffer.from("\x80\x01b", "latin1"));
+  assert.equal(String((await message)[0]), "ab");
 });
