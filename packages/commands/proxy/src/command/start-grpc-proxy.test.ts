@@ -52,3 +52,11 @@ test("a gRPC proxy never presents a certificate that names a user to the cluster
   assert.equal(code, 1);
   assert.ok(errors.includes(`certificate input in ${named.key}: `), errors);
 });
+
+test("a gRPC proxy that must verify clients does not listen in plaintext", async () => {
+  const [code, errors] = await start("--trusted-ca-file=ca.pem");
+  assert.equal(code, 1);
+  assert.match(errors, /^cannot listen on TLS .*--trusted-ca-file requires --cert-file/);
+  assert.deepEqual(await start("--trusted-ca-file=ca.pem", "--auto-tls"), [1, "taken\n"]);
+  assert.deepEqual(await start(), [1, "taken\n"]);
+});
