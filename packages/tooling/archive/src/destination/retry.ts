@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { backoff } from "@kvorum/base";
 import { S3_ATTEMPTS, S3_RETRY_MS } from "../limits.ts";
@@ -15,4 +16,12 @@ export async function withRetries<Result>(
     }
     await sleep(backoff(attempt - 1, S3_RETRY_MS) * (0.5 + Math.random()));
   }
+}
+
+/** Returns the delay in `Retry-After`, which is a number of seconds or a date. Returns 0 without one. */
+export function retryAfterMsOf({ "retry-after": value = "", date }: IncomingHttpHeaders): number {
+  // A date refers to the server's clock.
+  const nowMs = Date.parse(date ?? "") || Date.now();
+  const delayMs = Number.isNaN(Number(value)) ? Date.parse(value) - nowMs : Number(value) * 1000;
+  return delayMs > 0 ? delayMs : 0;
 }

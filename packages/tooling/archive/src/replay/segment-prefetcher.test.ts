@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { S3Error } from "../destination/s3-client.ts";
 import { ObjectError } from "../errors.ts";
 import type { Segment } from "../format/segment.ts";
 import { PREFETCH_BYTES, PREFETCH_SEGMENTS } from "../limits.ts";
@@ -11,6 +12,7 @@ function prefetcherOf(
   ranges: readonly (readonly [number, number])[],
   sizeBytes = 1,
   read = (_name: string) => new Promise<Segment>(() => {}),
+  options = {},
 ) {
   const requested: string[] = [];
   const segment = (name: string) => {
@@ -23,7 +25,7 @@ function prefetcherOf(
     last,
     sizeBytes,
   }));
-  return { requested, prefetcher: new SegmentPrefetcher({ segment }, files) };
+  return { requested, prefetcher: new SegmentPrefetcher({ segment }, files, options) };
 }
 
 const singles = Array.from({ length: 100 }, (_, i) => [i + 1, i + 1] as const);
@@ -79,4 +81,60 @@ test("a destination that rejects concurrent requests is read one segment at a ti
   for (let position = 0; position < 49; position++) await prefetcher.read(position, Infinity);
   await assert.rejects(prefetcher.read(49, Infinity), /503/);
   assert.equal(requested.length, PREFETCH_SEGMENTS + 50);
+});
+
+function slowDown(headers: Record<string, string>) {
+  return new S3Error("GET", { status: 503, headers, body: Buffer.alloc(0) });
+}
+
+test("a throttled read is retried serially, and then once after the Retry-After delay", async () => {
+  const date = "Mon, 04 Jan 2027 12:00:00 GMT";
+  for (const [headers, failuresCount, expected] of [
+    [{ "retry-after": "6" }, 1, ["read", "read", "done"]],
+    [{ "retry-after": "6" }, 2, ["read", "read", 6000, "read", "done"]],
+    [{ "retry-after": "6" }, 3, ["read", "read", 6000, "read", "failed"]],
+    [{ "retry-after": "3600" }, 2, ["read", "read", 60_000, "read", "done"]],
+    [
+      { "retry-after": "Mon, 04 Jan 2027 12:00:09 GMT", date },
+      2,
+      ["read", "read", 9000, "read", "done"],
+    ],
+    [{ "retry-after": "soon" }, 2, ["read", "read", "failed"]],
+    [{}, 2, ["read", "read", "failed"]],
+  ] as const) {
+    const events: unknown[] = [];
+    let readsCount = 0;
+    const read = async () => {
+      events.push("read");
+      if (++readsCount <= failuresCount) throw slowDown(headers);
+      return {} as Segment;
+    };
+    const waitForRetry = async (delayMs: number) => void events.push(delayMs);
+    const { prefetcher } = prefetcherOf([[1, 1]], 1, read, { waitForRetry });
+    await prefetcher.read(0, Infinity).then(
+      () => events.push("done"),
+      () => events.push("failed"),
+    );
+    assert.deepEqual(events, expected);
+  }
+});
+
+test("a replay that is already serial also waits for the Retry-After delay", async () => {
+  let isThrottled = true;
+  const read = async () => {
+    if (isThrottled) throw slowDown({ "retry-after": "1" });
+    return {} as Segment;
+  };
+  const waitForRetry = async () => {
+    isThrottled = false;
+  };
+  const options = { prefetchCount: 1, waitForRetry };
+  const { prefetcher, requested } = prefetcherOf(singles, 1, read, options);
+  await prefetcher.read(0, Infinity);
+  assert.deepEqual(requested, ["1-1", "1-1"]);
+});
+
+test("without waitForRetry, as in a member, a throttled read fails", async () => {
+  const read = () => Promise.reject(slowDown({ "retry-after": "6" }));
+  await assert.rejects(prefetcherOf([[1, 1]], 1, read).prefetcher.read(0, Infinity), /503/);
 });
