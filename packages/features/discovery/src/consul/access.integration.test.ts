@@ -362,3 +362,15 @@ test("with auth, lookups of services and nodes are case-sensitive", async (t) =>
   await enableAuth(etcd);
   assert.deepEqual(await Promise.all(paths.map(finds)), [true, true, false, false]);
 });
+
+test("a registration that may not change its node moves none of the node's services", async (t) => {
+  const { ok, send, url } = await startWithAuth(t);
+  using root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
+  await root.auth.allow("alice", "read", { prefix: "kvorum/catalog/nodes/" });
+  const body = (Address: string) => ({ Node: "n", Address, Service: { Service: "web", Port: 1 } });
+  await ok("PUT catalog/register", { ...as("root:pw"), body: body("10.0.0.1") });
+  await ok("PUT catalog/register", { ...alice, body: body("10.0.0.1") });
+  const denied = await send("PUT catalog/register", { ...alice, body: body("10.0.0.2") });
+  assert.equal(denied.status, 403);
+  assert.equal((await ok("GET health/service/web", alice)).json[0].Service.Address, "10.0.0.1");
+});
