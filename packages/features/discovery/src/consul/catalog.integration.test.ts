@@ -335,3 +335,49 @@ test("a recursive delete whose path ends with an empty segment deletes nothing",
   await ok("DELETE kv//config/?recurse");
   assert.equal((await send("GET kv/config/a")).status, 404);
 });
+
+test("concurrent registrations succeed while they move the services of their node", async (t) => {
+  const { ok } = await startWithConsul(t);
+  const registerAll = (Address: string) =>
+    Promise.all(
+      Array.from({ length: 10 }, async (_, worker) => {
+        for (let Port = worker + 1; Port <= 100; Port += 10) {
+          const Service = { Service: `app${Port}`, Port };
+          await ok("PUT catalog/register", { body: { Node: "n", Address, Service } });
+        }
+      }),
+    );
+  await registerAll("10.0.0.1");
+  for (const address of ["10.0.0.2", "10.0.0.3"]) {
+    await registerAll(address);
+    const services = Object.values<Entry["Service"]>(
+      (await ok("GET catalog/node/n")).json.Services,
+    );
+    assert.deepEqual(
+      services.map(({ Address }) => Address),
+      Array(100).fill(address),
+    );
+  }
+});
+
+test("a watcher of one service is woken if it may have seen a state that this member skipped", async (t) => {
+  const { blocked, ok, register } = await startWithChecker(t);
+  await register({ Name: "web", Check: { TTL: "10m" } });
+  const paths = ["health/service/web?passing", "health/state/passing?"];
+  for (const path of paths) await ok(`GET ${path}`);
+  await ok("PUT agent/check/pass/service:web");
+  // Another member would return this index for the first path, with the passing instance.
+  const { index } = await ok("GET health/service/web");
+  await ok("PUT agent/check/fail/service:web");
+  const woken = await ok(`GET ${paths[0]}&index=${index}`);
+  assert.deepEqual(woken.json, []);
+  assert.ok(woken.index > index);
+
+  const stop = new AbortController();
+  const waiting = [`${paths[0]}&index=${woken.index}`, `${paths[1]}index=${index}`].map((path) =>
+    assert.rejects(ok(`GET ${path}`, stop)),
+  );
+  await blocked(2);
+  stop.abort();
+  await Promise.all(waiting);
+});
