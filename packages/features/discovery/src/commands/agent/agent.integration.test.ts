@@ -87,6 +87,20 @@ describe("kvorum agent", { concurrency: true }, () => {
     await until(async () => (await etcd.get(LISTING)) === null);
   });
 
+  test("registers again if a restore brings back the node's key from an earlier run", async (t) => {
+    const { start, file, etcd } = await startCatalogCluster(t);
+    const running = start("agent", "--config", file("agent.json", config([], [])));
+    await until(() => running.terminal.stderr.includes("registered with address"));
+    const key = "kvorum/catalog/nodes/n1";
+    const { value, lease } = (await etcd.entry(key))!;
+    const earlier = await etcd.lease(600);
+    // Both requests are sent together, so they are applied before the agent has reacted to the first.
+    await Promise.all([etcd.put(key, value, { lease: earlier }), etcd.revoke(lease!)]);
+    await until(async () => (await etcd.entry(LISTING)) !== null);
+    assert.notEqual((await etcd.entry(key))?.lease, earlier.id);
+    assert.equal((await running.stop()).exit, 0);
+  });
+
   test("imports listings, hands over to a standby, and lets the copies expire in an outage", async (t) => {
     const local = await startCatalogCluster(t);
     const remote = await startCatalogCluster(t, {
