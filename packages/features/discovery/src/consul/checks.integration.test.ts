@@ -104,3 +104,48 @@ test("a probed check of a node, and its maintenance, unlist the node's instances
   await ok("PUT agent/maintenance?enable=false");
   assert.equal(await etcd.count({ prefix: "services/" }), 1);
 });
+
+test("a new TTL check that is passing never unlists its service", async (t) => {
+  const { etcd, ok, register } = await startWithChecker(t);
+  const createRevision = async () =>
+    (await etcd.entry("services/web/web@127.0.0.1"))?.createRevision;
+  await register({ Name: "web" });
+  const before = await createRevision();
+  assert.notEqual(before, undefined);
+  for (const [Name, ServiceID] of [
+    ["service", "web"],
+    ["host", ""],
+  ]) {
+    await ok("PUT agent/check/register", {
+      body: { Name, ServiceID, TTL: "1h", Status: "passing" },
+    });
+    assert.equal(await createRevision(), before, Name);
+  }
+  const { lease } = (await etcd.entry(`${KEYS}beat/service`))!;
+  assert.equal((await etcd.timeToLive(lease!))?.ttlSeconds, 3600);
+});
+
+test("a password in a check's URL is sent to the target, and appears in no response or log", async (t) => {
+  const { etcd, ok, output, register, send } = await startWithChecker(t);
+  const target = await startTarget(t);
+  const service = (HTTP: string) => ({ Name: "web", Check: { HTTP, Interval: "1s" } });
+  await register(service(`http://monitor:s3cr%40t@${target.address}/up`));
+  await until(async () => (await ok("GET health/service/web?passing")).json.length === 1);
+  const encoded = btoa("monitor:s3cr@t");
+  assert.equal(target.requests[0]!.headers.authorization, `Basic ${encoded}`);
+
+  const texts = (await etcd.getAll({ prefix: "kvorum/catalog/" })).map(({ value }) => value);
+  for (const path of [
+    "agent/checks",
+    "agent/service/web",
+    "health/service/web",
+    "health/state/any",
+  ])
+    texts.push((await ok(`GET ${path}`)).text);
+  for (const url of ["http://monitor:s3cret@[", "ftp://monitor:s3cret@a/", "monitor:s3cret@a/"]) {
+    const { status, text } = await send("PUT agent/service/register", { body: service(url) });
+    assert.equal(status, 400, url);
+    texts.push(text);
+  }
+  assert.doesNotMatch([...texts, ...output].join(), new RegExp(`s3cr|${encoded}`));
+});

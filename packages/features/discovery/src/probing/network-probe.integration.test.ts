@@ -173,3 +173,22 @@ test("an HTTP probe sends the length of its body with every method", async (t) =
     assert.equal(target.requests.at(-1)!.headers["content-length"], "2", method);
   }
 });
+
+test("an HTTP probe accepts a response whose lines end with a bare line feed", async (t) => {
+  for (const [status, state] of [
+    [200, "passing"],
+    [503, "critical"],
+  ]) {
+    const response = `HTTP/1.1 ${status} X\nContent-Type: text/plain\n\nbody\n`;
+    const server = createServer((socket) =>
+      socket
+        .on("error", () => {})
+        .end(response)
+        .resume(),
+    );
+    assert.equal(
+      await probe(await listen(t, server), { type: "http", url: "/" }),
+      `${state}: GET http://TARGET/: status ${status}`,
+    );
+  }
+});
