@@ -155,7 +155,11 @@ test("a truncated first PEM list applies completely or is an error", async () =>
   ) {
     const file = Buffer.concat([Buffer.from(`${first.slice(0, length)}\n`), second]);
     try {
-      assert.deepEqual(run(file).result, [BigInt(revoked.serialNumber), 2n], `${length} bytes`);
+      assert.deepEqual(
+        run(file).result,
+        [BigInt(`0x${revoked.serialNumber}`), 2n],
+        `${length} bytes`,
+      );
       outcomes.add(
         length < first.indexOf("-----END") - 8 ? "applies without a signature" : "applies",
       );
