@@ -15,7 +15,7 @@ export interface Release {
   readonly commit: string;
 }
 
-export const LAST_RELEASE: Release = { version: "0.11.0", commit: "af930780" };
+export const LAST_RELEASE: Release = { version: "0.12.0", commit: "d7d70f38" };
 
 /** Oldest first. After a release, move the value of LAST_RELEASE here and replace it. */
 export const RELEASES: readonly Release[] = [
@@ -30,6 +30,7 @@ export const RELEASES: readonly Release[] = [
   { version: "0.8.0", commit: "f9cac31b" },
   { version: "0.9.0", commit: "65279bb6" },
   { version: "0.10.0", commit: "502e84fb" },
+  { version: "0.11.0", commit: "af930780" },
   LAST_RELEASE,
 ];
 
