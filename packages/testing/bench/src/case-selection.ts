@@ -22,6 +22,8 @@ export const DISK_CASES: readonly string[] = [
 export const DEFAULT_CASES: readonly string[] = [
   "everyday load",
   "control plane",
+  "control plane on ext4",
+  "control plane on ext4 without a journal",
   "mutual TLS put 256 B",
   "mutual TLS put 256 B, shared port",
   "mutual TLS put 3 KB",

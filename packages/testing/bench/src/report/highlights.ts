@@ -13,6 +13,7 @@ const MEDIUM_PUTS = { title: "Puts of 3 KB", case: "mutual TLS put 3 KB" };
 const LARGE_PUTS = { title: "Puts of 8 KB", case: "mutual TLS put 8 KB" };
 const READS = { title: "Reads", case: "mutual TLS range" };
 const CPU = { detail: "CPU per request", figure: "CPU" };
+const DEVICE_BYTES = "bytes written to the device";
 const P99 = { detail: "p99", figure: "p99" };
 
 function rate(detail: string) {
@@ -38,9 +39,9 @@ export const readmeHighlights: readonly Highlight[] = [
   one("Kubernetes with 1,000 pods on one member", "CPU time", "control plane", "CPU"),
   one(
     "Kubernetes with 1,000 pods on one member",
-    "bytes written",
-    "control plane",
-    "bytes written",
+    "bytes written to the disk",
+    "control plane on ext4",
+    DEVICE_BYTES,
   ),
   one("1,000 TLS clients of three members", "reads", READS.case, "throughput"),
   one("1,000 TLS clients of three members", "puts of 256 B", PUTS.case, "throughput"),
@@ -62,7 +63,19 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     one("Everyday load", "anonymous memory", "everyday load", "anonymous memory"),
     one("Control plane", "CPU time", "control plane", "CPU"),
     one("Control plane", "peak anonymous memory", "control plane", "peak anonymous memory"),
-    one("Control plane", "bytes written", "control plane", "bytes written"),
+    one("Control plane", "bytes written to the disk", "control plane on ext4", DEVICE_BYTES),
+    one(
+      "Control plane",
+      "the same without a journal",
+      "control plane on ext4 without a journal",
+      DEVICE_BYTES,
+    ),
+    one(
+      "Control plane",
+      "bytes written by the process",
+      "control plane",
+      "bytes written by the process",
+    ),
     { ...PUTS, ...rate("mutual TLS, 1,000 clients") },
     { ...PUTS, ...P99 },
     { ...PUTS, ...CPU },
@@ -93,8 +106,9 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     }),
   ],
   operations: [
-    one("Idle CPU", "after startup", "idle", "CPU after startup", { chart: "costs" }),
+    one("Idle CPU", "first 5 s after startup", "idle", "CPU after startup", { chart: "costs" }),
     one("Idle CPU", "11 to 16 s after startup", "idle", "CPU from 11 to 16 s"),
+    one("Idle CPU", "steady state, 20 to 40 s", "idle", "CPU from 20 to 40 s", { chart: "costs" }),
     one("Follower catch-up", "by snapshot", "cluster catch-up by snapshot", "catch-up", {
       chart: "costs",
     }),

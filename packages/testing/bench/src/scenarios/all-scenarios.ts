@@ -19,7 +19,7 @@ import { grpcProxyScenario } from "./grpc-proxy.ts";
 import { idleScenario } from "./idle.ts";
 import { isolatedMemberScenario } from "./isolated-member.ts";
 import { keyFilesScenario } from "./key-files.ts";
-import { controlPlaneScenario } from "./kubernetes/control-plane.ts";
+import { controlPlaneScenarios } from "./kubernetes/control-plane.ts";
 import { kubeApiserverScenario } from "./kubernetes/object-creation.ts";
 import { kubernetesMixScenario } from "./kubernetes-mix.ts";
 import { largeReadScenarios } from "./large-reads.ts";
@@ -42,7 +42,7 @@ import { writeOverloadScenarios } from "./write-overload.ts";
 
 export const allScenarios: readonly Scenario[] = [
   ...everydayScenarios,
-  controlPlaneScenario,
+  ...controlPlaneScenarios,
   ...mutualTlsScenarios,
   goClientRangeScenario,
   idleScenario,

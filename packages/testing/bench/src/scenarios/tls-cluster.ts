@@ -12,11 +12,13 @@ export interface TlsClusterOptions {
   readonly keyType?: KeyType;
   readonly size?: number;
   readonly flags?: readonly string[];
+  /** The parent of each member's data directory. */
+  readonly dataParents?: readonly string[] | undefined;
 }
 
 export async function startTlsCluster(
   site: ScenarioSite,
-  { sharesPort = false, keyType, size = 3, flags: extraFlags = [] }: TlsClusterOptions,
+  { sharesPort = false, keyType, size = 3, flags: extraFlags = [], dataParents }: TlsClusterOptions,
 ): Promise<{ cluster: Cluster; endpoints: string[]; clientFlags: string[] }> {
   const directory = TemporaryDirectory.create({ name: "bench-tls" });
   site.onDispose(async () => directory.remove());
@@ -33,7 +35,11 @@ export async function startTlsCluster(
   if (!sharesPort && acceptsFlag(site.options.command, HTTP_URLS_FLAG)) {
     flags.push(`${HTTP_URLS_FLAG}=https://127.0.0.1:0`);
   }
-  const cluster = await site.startCluster([...flags, ...extraFlags], { size, hasTls: true });
+  const cluster = await site.startCluster([...flags, ...extraFlags], {
+    size,
+    hasTls: true,
+    dataParents,
+  });
   return {
     cluster,
     endpoints: cluster.members.map(({ tlsClientUrl }) => tlsClientUrl!),

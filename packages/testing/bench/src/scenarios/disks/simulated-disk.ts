@@ -1,14 +1,11 @@
 /** A real file system on a block device whose latency, IOPS and throughput follow a model. */
 
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
+import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
-import { text } from "node:stream/consumers";
 import { findExecutable, repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
-import { LoadError } from "../../load-run.ts";
 import type { ScenarioSite } from "../scenario.ts";
+import { hold } from "./held-program.ts";
 
 /** The models have no burst credits, and their latencies are assumptions. */
 const PROFILES = {
@@ -57,18 +54,4 @@ export async function mountDisk(site: ScenarioSite, model: DiskModel): Promise<S
     limit: () => void process.kill(Number(pid), "SIGUSR1"),
     pin: async (file) => void (await hold(site, join(directory.path, "pin"), [file])),
   };
-}
-
-/** Runs a program until the scenario finishes and closes its input. Returns its first line. */
-async function hold(site: ScenarioSite, program: string, args: readonly string[]): Promise<string> {
-  const child = spawn(program, args);
-  const closed = once(child, "close");
-  const errors = text(child.stderr);
-  site.onDispose(async () => {
-    child.stdin.destroy();
-    await closed;
-  });
-  const line = await createInterface(child.stdout)[Symbol.asyncIterator]().next();
-  if (line.done) throw new LoadError(`failed to set up a simulated disk: ${await errors}`);
-  return line.value;
 }

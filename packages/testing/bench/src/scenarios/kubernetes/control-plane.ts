@@ -7,7 +7,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { freePorts, PeerProcess, until } from "@kvorum/testkit";
 import { LoadError } from "../../load-run.ts";
 import { processUsage, writtenBytes } from "../../process-usage.ts";
-import { pidsOf, type Scenario, type ScenarioSite } from "../scenario.ts";
+import { missingForLoopDisk, mountLoopDisk } from "../disks/loop-disk.ts";
+import { type Figure, pidsOf, type Scenario, type ScenarioSite } from "../scenario.ts";
 import { startTlsCluster } from "../tls-cluster.ts";
 import { API_SERVER, ApiServer } from "./api-server.ts";
 import { SimulatedNodes } from "./simulated-nodes.ts";
@@ -25,52 +26,78 @@ interface List<Item> {
   readonly items: readonly Item[];
 }
 
-export const controlPlaneScenario: Scenario = {
-  name: "control plane",
-  needs: "kube-controller-manager",
-  async run(site) {
-    const metricsUrl = `http://127.0.0.1:${(await freePorts(1))[0]}`;
-    const { cluster, endpoints, clientFlags } = await startTlsCluster(site, {
-      size: 1,
-      sharesPort: true,
-      keyType: "RSA-2048",
-      flags: [
-        `--listen-metrics-urls=${metricsUrl}`,
-        "--feature-gates=InitialCorruptCheck=true",
-        "--snapshot-count=10000",
-        "--watch-progress-notify-interval=5s",
-      ],
-    });
-    const usage = () => processUsage(pidsOf(cluster)[0]!)!;
-    let peakBytes = 0;
-    const [pid] = pidsOf(cluster) as [number];
-    repeat(site, SAMPLE_INTERVAL_MS, () => {
-      peakBytes = Math.max(peakBytes, processUsage(pid)?.anonymousBytes ?? 0);
-    });
-    // The probes only add their cost. A member that fails would fail the workload.
-    const probe = (path: string) => () =>
-      Promise.allSettled([fetch(metricsUrl + path).then((response) => response.text())]);
-    repeat(site, 1000, probe("/readyz"));
-    repeat(site, 10_000, probe("/livez"));
+const NAME = "control plane";
+const NEEDS = "kube-controller-manager";
 
-    const [ca, cert, key] = clientFlags.map((flag) => flag.slice(flag.indexOf("=") + 1));
-    const api = await ApiServer.start(site, [
-      `--etcd-servers=${endpoints.join()}`,
-      ...[`--etcd-cafile=${ca}`, `--etcd-certfile=${cert}`, `--etcd-keyfile=${key}`],
-      // Every minute instead of every five, so that a run includes compactions.
-      "--etcd-compaction-interval=1m",
-      "--authorization-mode=Node,RBAC",
-      "--enable-admission-plugins=NodeRestriction",
-    ]);
-    startControllers(site, api);
-    await runWorkload(site, api);
-    return [
-      { name: "CPU", value: usage().cpuMs / 1000, unit: "s", better: "less" },
-      { name: "peak anonymous memory", value: peakBytes / 1e6, unit: "MB", better: "less" },
-      { name: "bytes written", value: writtenBytes(pid) / 1e6, unit: "MB", better: "less" },
-    ];
-  },
-};
+export const controlPlaneScenarios: readonly Scenario[] = [
+  { name: NAME, needs: NEEDS, run: (site) => measure(site) },
+  deviceScenario(`${NAME} on ext4`, true),
+  { ...deviceScenario(`${NAME} on ext4 without a journal`, false), runsOnce: true },
+];
+
+/** Counts what the device receives. A process's counter omits the file system's journal. */
+function deviceScenario(name: string, hasJournal: boolean): Scenario {
+  return {
+    name,
+    needs: NEEDS,
+    findMissing: missingForLoopDisk,
+    async run(site) {
+      const disk = await mountLoopDisk(site, hasJournal);
+      await measure(site, disk.path);
+      const value = (await disk.writtenBytes()) / 1e6;
+      return [{ name: "bytes written to the device", value, unit: "MB", better: "less" }];
+    },
+  };
+}
+
+async function measure(site: ScenarioSite, dataParent?: string): Promise<Figure[]> {
+  const metricsUrl = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+  const { cluster, endpoints, clientFlags } = await startTlsCluster(site, {
+    size: 1,
+    sharesPort: true,
+    keyType: "RSA-2048",
+    dataParents: dataParent === undefined ? undefined : [dataParent],
+    flags: [
+      `--listen-metrics-urls=${metricsUrl}`,
+      "--feature-gates=InitialCorruptCheck=true",
+      "--snapshot-count=10000",
+      "--watch-progress-notify-interval=5s",
+    ],
+  });
+  const usage = () => processUsage(pidsOf(cluster)[0]!)!;
+  let peakBytes = 0;
+  const [pid] = pidsOf(cluster) as [number];
+  repeat(site, SAMPLE_INTERVAL_MS, () => {
+    peakBytes = Math.max(peakBytes, processUsage(pid)?.anonymousBytes ?? 0);
+  });
+  // The probes only add their cost. A member that fails would fail the workload.
+  const probe = (path: string) => () =>
+    Promise.allSettled([fetch(metricsUrl + path).then((response) => response.text())]);
+  repeat(site, 1000, probe("/readyz"));
+  repeat(site, 10_000, probe("/livez"));
+
+  const [ca, cert, key] = clientFlags.map((flag) => flag.slice(flag.indexOf("=") + 1));
+  const api = await ApiServer.start(site, [
+    `--etcd-servers=${endpoints.join()}`,
+    ...[`--etcd-cafile=${ca}`, `--etcd-certfile=${cert}`, `--etcd-keyfile=${key}`],
+    // Every minute instead of every five, so that a run includes compactions.
+    "--etcd-compaction-interval=1m",
+    "--authorization-mode=Node,RBAC",
+    "--enable-admission-plugins=NodeRestriction",
+  ]);
+  startControllers(site, api);
+  await runWorkload(site, api);
+  return [
+    { name: "CPU", value: usage().cpuMs / 1000, unit: "s", better: "less" },
+    { name: "peak anonymous memory", value: peakBytes / 1e6, unit: "MB", better: "less" },
+    {
+      name: "bytes written by the process",
+      value: writtenBytes(pid) / 1e6,
+      unit: "MB",
+      better: "less",
+    },
+  ];
+}
 
 function repeat(site: ScenarioSite, intervalMs: number, action: () => unknown): void {
   const timer = setInterval(action, intervalMs);
