@@ -8,7 +8,7 @@ import { fetchNode } from "../node-runtimes.mjs";
 import { output } from "../setup.mjs";
 import { nodeFlags } from "./single-executable.mjs";
 
-const EMULATORS = { x64: "qemu-x86_64", arm64: "qemu-aarch64" };
+export const EMULATORS = { x64: "qemu-x86_64", arm64: "qemu-aarch64" };
 /** V8 ignores these flags when it validates a cache. */
 const REPRODUCIBLE = ["--predictable", "--random-seed=1"];
 

@@ -22,7 +22,9 @@ const readManifest = () => JSON.parse(readFileSync(join(root, "package.json"), "
 const packReport = (json) => Object.values(JSON.parse(json))[0];
 
 /** Packs the directory `stage` into `folder` and returns the path. The output is reproducible. */
-function pack({ stage, manifest, folder }) {
+function pack({ stage, manifest, folder, repository }) {
+  // npm accepts provenance only if this field names the repository that built the package.
+  if (repository !== undefined) manifest.repository = { type: "git", url: `git+${repository}.git` };
   writeFileSync(join(stage, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
   const packed = output("npm", ["pack", "--json", "--pack-destination", folder], { cwd: stage });
   rmSync(stage, { recursive: true });
@@ -33,7 +35,7 @@ function pack({ stage, manifest, folder }) {
  * Packs `kvorum`, which contains the man pages and the `files` of the root manifest. Anything that
  * only a checkout needs is omitted.
  */
-export function packNpm({ folder, work }) {
+export function packNpm({ folder, work, repository }) {
   const stage = mkdtempSync(join(work, "npm-"));
   const listed = output("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"]);
   for (const { path } of packReport(listed).files) {
@@ -44,11 +46,11 @@ export function packNpm({ folder, work }) {
   manifest.files.push("man");
   manifest.man = writeManPages(join(stage, "man"));
   removeInstallScripts(manifest, stage);
-  return pack({ stage, manifest, folder });
+  return pack({ stage, manifest, folder, repository });
 }
 
 /** `kvorum-client`: the main entry point of `kvorum`, with no dependencies, scripts or commands. */
-export function packClient({ folder, work }) {
+export function packClient({ folder, work, repository }) {
   const stage = mkdtempSync(join(work, "client-"));
   for (const path of ["LICENSE", "dist/client.cjs", "dist/client.mjs"]) {
     cpSync(join(root, path), join(stage, path));
@@ -70,7 +72,7 @@ export function packClient({ folder, work }) {
     exports: { ".": exports["."], "./package.json": "./package.json" },
     files: ["dist"],
   };
-  return pack({ stage, manifest, folder });
+  return pack({ stage, manifest, folder, repository });
 }
 
 /** Returns the paths of the pages within the package. */
