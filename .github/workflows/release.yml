@@ -16,8 +16,8 @@ defaults:
     shell: bash
 
 env:
-  NPM_REGISTRY: ${{ vars.NPM_REGISTRY || 'https://registry.npmjs.org/' }}
-  OCI_REGISTRY: ghcr.io
+  NPM_REGISTRY: ${{ vars.NPM_REGISTRY }}
+  OCI_REGISTRY: ${{ vars.OCI_REGISTRY }}
 
 jobs:
   # This job runs the build tools, so it has no registry credentials.
