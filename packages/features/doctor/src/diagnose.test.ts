@@ -162,6 +162,8 @@ const cases: readonly (readonly [expected: string, change: Change])[] = [
   ["critical The disk of m1 is stalled", { after: readMetrics("kvorum_wal_sync_age_seconds 5").values }],
   ["warning Doctor is not allowed to examine m1", { member: { error: "etcdserver: user name is empty" } }],
   ["warning Doctor is not allowed to examine m1", { member: { error: "etcdserver: authentication failed, invalid user ID or password" } }],
+  ["warning Doctor is not allowed to examine m1", { member: { error: "etcdserver: invalid auth token" } }],
+  ["critical The issuing CA certificate of m1 has expired", { member: { certificates: [{ ...certificate, role: "issuing CA", notAfterMs: 1 }] } }],
   ["critical m1 cannot write its audit log", { after: readMetrics("kvorum_audit_write_failing 1").values }],
   ["critical The intermediate CA certificate of m1 has expired", { member: { certificates: [{ ...certificate, role: "intermediate CA", notAfterMs: 1 }] } }],
   ["warning The disk of m1 is nearly full", { after: { availableBytes: 0.2 * GIB } }],
@@ -353,4 +355,41 @@ test("all slow links get the heartbeat interval that the slowest one needs", () 
 test("the space check says if the alarms could not be read", () => {
   const { checks } = diagnosis({ cluster: { alarms: null } });
   assert.deepEqual(checks.find(({ id }) => id === "space")!.skipped, ["alarms are not available"]);
+});
+
+test("metrics alone do not show that a cluster with a leader is healthy", () => {
+  const member = (name: string, error: string | null, [before, after] = [1, 1]) => ({
+    ...unreachedMember(name, `${name}:2381`),
+    before: { hasLeader: before },
+    after: { hasLeader: after },
+    error,
+  });
+  const summaries = (...members: MemberEvidence[]) =>
+    diagnosis({ cluster: { members, memberList: null, alarms: null } }).findings.map(
+      ({ summary }) => summary,
+    );
+  const onlyMetrics = ["Doctor can read only the metrics of m1"];
+  assert.deepEqual(summaries(member("m1", "any error")), onlyMetrics);
+  assert.deepEqual(summaries(member("m1", "any error", [1, 0])), onlyMetrics);
+  assert.deepEqual(summaries(member("m1", "any error", [0, 0])), ["The cluster has no leader"]);
+  assert.deepEqual(summaries(member("m1", "any error"), member("m2", null)), []);
+  // A learner serves status requests, but no alarms.
+  assert.deepEqual(summaries(member("m1", null)), []);
+});
+
+test("without a quorum, a member that times out may be waiting, and none can be replaced", () => {
+  const explain = (error: string, others: Values | null) => {
+    const members = [
+      { ...unreachedMember("m1", "a:1"), expectedId: "1", error },
+      { ...unreachedMember("m2", "b:1"), before: others, after: others },
+    ];
+    const { cause, advice } = diagnosis({ cluster: { members } }).findings.find(
+      ({ summary }) => summary === "m1 does not respond",
+    )!;
+    return [/waits for a quorum/.test(cause), /replace/.test(advice)];
+  };
+  assert.deepEqual(explain("request timed out", null), [true, false]);
+  assert.deepEqual(explain("request timed out", { hasLeader: 0 }), [true, false]);
+  assert.deepEqual(explain("request timed out", { hasLeader: 1 }), [false, true]);
+  assert.deepEqual(explain("connection refused", null), [false, false]);
 });

@@ -37,3 +37,27 @@ test("the intermediate CA that issued a certificate is examined, unless it has b
     }
   }
 });
+
+test("an old CA is examined only while it verifies a certificate in use", () => {
+  const pki = new Pki("of a CA replacement");
+  const old = pki.root({ hours: [-1, 48] });
+  const renewed = pki.root({ keys: old.keys, hours: [-1, 2400] });
+  const next = pki.root({ hours: [-1, 4800] });
+  const intermediate = pki.intermediate(old, { hours: [-1, 4800] });
+  for (const [chain, cas, expectedDays] of [
+    [[pki.leaf(old)], [old, next], [2]],
+    [[pki.leaf(old), old], [next, old], [2]],
+    [[pki.leaf(intermediate), intermediate], [old, next], [2]],
+    [[pki.leaf(old)], [old, renewed, next], [100]],
+    [[pki.leaf(next)], [old, next], []],
+    [[pki.leaf(old)], [old], []],
+    [[old], [old, next], []],
+  ] as const) {
+    const pemOf = (all: readonly { pem: string }[]) =>
+      Buffer.from(all.map(({ pem }) => pem).join(""));
+    const days = localCertificates({ cert: pemOf(chain), ca: pemOf(cas) })
+      .filter(({ role }) => role === "issuing CA")
+      .map(({ notAfterMs, notBeforeMs }) => Math.floor((notAfterMs - notBeforeMs) / 86_400_000));
+    assert.deepEqual(days, expectedDays);
+  }
+});

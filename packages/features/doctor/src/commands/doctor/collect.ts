@@ -4,6 +4,7 @@ import { EndpointError, parseEndpoint, pause } from "@kvorum/client";
 import type { Session } from "@kvorum/feature-kit/command";
 import { readCallers } from "../../evidence/callers.ts";
 import {
+  type CertificateEvidence,
   type Evidence,
   isLoopback,
   type ListedMember,
@@ -81,12 +82,12 @@ export async function collect(
         after: values,
         skipped: null,
         callers: reading.error === null ? await readCallers(probe.etcd.client) : undefined,
-        certificates: [
+        certificates: withoutDuplicates([
           ...(await presentedCertificate("server", probe.url, handshake)),
           ...(isRemoteLoopback(peerUrl, given)
             ? []
             : await presentedCertificate("peer", peerUrl, handshake)),
-        ],
+        ]),
         hash:
           flags.bool("deep") && values !== null
             ? await hashOf(probe, Math.min(...revisions))
@@ -187,6 +188,11 @@ function isValid(url: string): boolean {
 function withoutAliases(members: readonly MemberEvidence[]): MemberEvidence[] {
   const key = ({ name, id, clusterId }: MemberEvidence) => `${name} ${id} ${clusterId}`;
   return [...new Map(members.map((member) => [key(member), member])).values()];
+}
+
+/** A member's server and peer certificates usually have the same CA. */
+function withoutDuplicates(certificates: readonly CertificateEvidence[]): CertificateEvidence[] {
+  return [...new Map(certificates.map((one) => [JSON.stringify(one), one])).values()];
 }
 
 /** Samples the writes until the window has elapsed. */
