@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { freePorts, until } from "@kvorum/base/testing";
 import type { etcdserverpb } from "@kvorum/proto";
 import { type ClusterMember, type ServerCommand, withCluster } from "@kvorum/testkit";
 import { DataOwner, go, kvorum, skipWithoutBoth } from "./testing/data-owner.ts";
@@ -40,6 +41,32 @@ test(
       await owner.restartAs(kvorum!);
       const members = before.members.filter(({ ID }) => ID === member.id);
       assert.deepEqual(await owner.state(), { ...before, members });
+    }),
+);
+
+test(
+  "--force-new-cluster fails on an added member that no leader has contacted",
+  { skip: kvorum === null && "packages/commands/etcd is not built" },
+  () =>
+    withCluster({ programs: [kvorum!] }, async (cluster) => {
+      const [first] = cluster.members as [ClusterMember];
+      // This member listens at another port than the cluster dials, so it receives no message.
+      const [unknownPort] = await freePorts(1);
+      const added = await cluster.addMember(kvorum!, {
+        isLearner: true,
+        flags: [`--listen-peer-urls=http://127.0.0.1:${unknownPort}`],
+      });
+      await until(() =>
+        fetch(`http://127.0.0.1:${unknownPort}/members`).then(
+          ({ ok }) => ok,
+          () => false,
+        ),
+      );
+      await Promise.all([added.kill(), first.kill()]);
+      added.flags = ["--force-new-cluster"];
+      added.launch();
+      await assert.rejects(added.serving());
+      assert.match(added.output, /has not received its cluster's data yet/);
     }),
 );
 
