@@ -165,6 +165,10 @@ export class ReplicaView {
   v2Node(key: string): ReturnType<GrpcMember["store"]["keyspace"]["userNode"]> {
     return this.#member.store.keyspace.userNode(key);
   }
+  /** The number of v3 keys that a read of the whole keyspace returns. */
+  get keysCount(): number {
+    return this.#member.store.readableKeysCount;
+  }
   /** Increases whenever the v2 store changes. */
   get v2Index(): number {
     return this.#member.store.keyspace.index;

@@ -224,6 +224,7 @@ test("an archive in a directory", async (t) => {
     const members = "--initial-cluster=default=http://localhost:2380,b=http://localhost:2381";
     const { stdout } = await backup("restore", from, members, `--data-dir=${temporary(t)}`);
     assert.match(stdout, /\n {2}--chain \S+ --index \d+ --bump-revision \d+\n.*Copy this archive/);
+    assert.match(stdout, /A host that rejoins needs no archive/);
   });
 
   await t.test(

@@ -7,7 +7,7 @@ const REQUEST_DURATION = "etcd_server_request_duration_seconds";
 
 export type Stats = ReturnType<typeof readStats>;
 
-export function readStats({ clock, metrics }: ExtensionHost) {
+export function readStats({ clock, metrics, replica }: ExtensionHost) {
   const isRead = (labels: string): boolean => labels.includes('type="Range"');
   const gauge = (name: string): number => (metrics.series(name)[0]!.instrument as Gauge).value;
   return {
@@ -15,7 +15,7 @@ export function readStats({ clock, metrics }: ExtensionHost) {
     reads: total(metrics, REQUEST_DURATION, isRead),
     writes: total(metrics, REQUEST_DURATION, (labels) => !isRead(labels)),
     diskSyncs: total(metrics, "etcd_disk_wal_fsync_duration_seconds", () => true),
-    keys: gauge("etcd_debugging_mvcc_keys_total"),
+    keys: replica.keysCount,
     watchers: gauge("etcd_debugging_mvcc_watcher_total"),
     dbSize: gauge("etcd_mvcc_db_total_size_in_bytes"),
     dbSizeInUse: gauge("etcd_mvcc_db_total_size_in_use_in_bytes"),
