@@ -280,6 +280,18 @@ test("a reader can check, and a denied write is not reported as uncertain", asyn
   assert.doesNotMatch(stderr, /may or may not/);
 });
 
+test("a write that a prefix quota rejects is not reported as uncertain", async (t) => {
+  using directory = TemporaryDirectory.create({ name: "limits" });
+  const file = join(directory.path, "limits.yml");
+  writeFileSync(file, "mode: enforce\nprefixes:\n  - {prefix: a/, max-value-bytes: 4}\n");
+  const { url } = await startTestMember(t, { flags: [`--limits-file=${file}`] });
+  const words = ["import", "-", "--prefix=a/", "--apply", `--endpoints=${url}`];
+  const env = { ETCDCTL_DIAL_TIMEOUT: "60s", ETCDCTL_COMMAND_TIMEOUT: "60s" };
+  const { stderr } = await runKvorum(words, { env, input: "b: too long" });
+  assert.match(stderr, /prefix quota exceeded/);
+  assert.doesNotMatch(stderr, /may or may not/);
+});
+
 test("the printed command reads the source as the plan did", async (t) => {
   const { root, kvorum, follow, save, state } = await start(t, { "a/.env": "1" });
   save("b", "1");

@@ -24,6 +24,11 @@ test("only the transactions that Go etcd can apply differently are named", () =>
 
   const by = (username: string) => ({ header: { ID: 1n, username }, txn: { success: [put] } });
   assert.match(describe(5, by("root"), by("alice")), /index 2\).*permission/);
+  const at = (authRevision: number) => ({
+    header: { ID: 1n, username: "certificate", authRevision },
+    txn: { success: [put] },
+  });
+  assert.match(describe(6, at(1), at(2)), /1 transaction .*index 2\).*permission/);
 
   const recreation = { txn: { success: [{ requestDeleteRange: { key } }, put] } };
   const compaction = { compaction: { revision: 2 } };
