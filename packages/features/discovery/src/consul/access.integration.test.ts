@@ -163,6 +163,16 @@ test("a write does not reveal whether an ID that the caller may not read exists"
   assert.deepEqual((await ok("GET health/service/web", alice)).json, []);
 });
 
+test("catalog/deregister responds with 200 for an ID that the caller may not read, and keeps it", async (t) => {
+  const { ok } = await startWithAuth(t);
+  const Service = { ID: "h", Service: "unreadable", Port: 1 };
+  const body = { Node: "n", Address: "127.0.0.1", Service };
+  await ok("PUT catalog/register", { ...as("root:pw"), body });
+  for (const ServiceID of ["h", "absent"])
+    await ok("PUT catalog/deregister", { ...alice, body: { Node: "n", ServiceID } });
+  assert.equal((await ok("GET catalog/service/unreadable", as("root:pw"))).json.length, 1);
+});
+
 test("sessions belong to their creator, and locks and transactions need permission on each key", async (t) => {
   const { ok, send, url } = await startWithAuth(t);
   const root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
