@@ -19,6 +19,7 @@ export async function bundleConsole() {
     entryPoints: [join(consoleSource, "main.tsx")],
     outdir: folder,
     entryNames: "[name]-[hash]",
+    chunkNames: "[hash]",
     bundle: true,
     conditions: [SOURCE_CONDITION, "module"],
     splitting: true,
@@ -47,10 +48,15 @@ export async function bundleConsole() {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   for (const [name, contents] of files) {
-    // A lower memLevel gives shorter deflate blocks, which suit these files better.
-    writeFileSync(join(folder, `${name}.gz`), gzipSync(contents, { level: 9, memLevel: 6 }));
+    writeFileSync(join(folder, `${name}.gz`), compress(contents));
   }
   writeFileSync(join(folder, "LICENSES.txt"), librariesIn(metafile).map(licenseOf).join("\n\n"));
+}
+
+/** memLevel sets the length of the deflate blocks, and the best length differs between files. */
+function compress(contents) {
+  const results = [5, 6, 7, 8, 9].map((memLevel) => gzipSync(contents, { level: 9, memLevel }));
+  return results.reduce((best, result) => (result.length < best.length ? result : best));
 }
 
 function librariesIn({ inputs }) {
