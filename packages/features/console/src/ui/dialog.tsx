@@ -2,12 +2,13 @@
 
 import { signal } from "@preact/signals";
 import { X } from "lucide";
-import { type ComponentChildren, createContext, Fragment } from "preact";
+import { type ComponentChildren, createContext, Fragment, type VNode } from "preact";
 import { useContext, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { useAction } from "../api/hooks.ts";
+import { useAction, useResource } from "../api/hooks.ts";
 import { Button } from "./button.tsx";
 import { TextField } from "./fields.tsx";
-import { ErrorState } from "./states.tsx";
+import { SafeText } from "./safe-text.tsx";
+import { ErrorState, Loaded, Notice } from "./states.tsx";
 
 /** Returns the props that make a `<dialog>` modal while it is mounted. */
 export function useModal(onCancel: () => void) {
@@ -32,6 +33,12 @@ const CloseContext = createContext((): void => {});
 
 /** Returns the function that closes the enclosing dialog, if `openDialog` has opened it. */
 export const useClose = () => useContext(CloseContext);
+
+/** Connects a `FormDialog` to the `openWithCurrentState` call that has opened it, if any. */
+const StateContext = createContext({
+  isOutdated: false,
+  setPending(_isPending: boolean): void {},
+});
 
 export interface DialogProps {
   title: ComponentChildren;
@@ -78,7 +85,14 @@ export interface FormDialogProps extends Omit<DialogProps, "footer" | "onSubmit"
 export function FormDialog(props: FormDialogProps) {
   const close = useClose();
   const { canSubmit = true, onClose = close } = props;
-  const { run, isPending, error } = useAction(() => props.action().then(onClose));
+  const { isOutdated, setPending } = useContext(StateContext);
+  const { run, isPending, error } = useAction(async () => {
+    setPending(true);
+    await props
+      .action()
+      .then(onClose)
+      .finally(() => setPending(false));
+  });
   const footer = (
     <>
       <Button onClick={onClose} disabled={isPending}>
@@ -102,6 +116,9 @@ export function FormDialog(props: FormDialogProps) {
       onClose={() => isPending || onClose()}
     >
       {props.children}
+      {isOutdated && (
+        <Notice tone="warning">The state cannot be read again, so this may be out of date.</Notice>
+      )}
       <ErrorState error={error} />
     </Dialog>
   );
@@ -139,12 +156,12 @@ export interface Confirmation extends Pick<FormDialogProps, "title" | "action" |
   typeToConfirm?: string;
 }
 
-/** Runs `action` if the user confirms it. */
+/** Runs `action` if the user confirms it. If `body` depends on stored state, see `openWithCurrentState`. */
 export function confirmAction(confirmation: Confirmation): void {
   openDialog(<ConfirmDialog {...confirmation} />);
 }
 
-function ConfirmDialog(props: Confirmation) {
+export function ConfirmDialog(props: Confirmation) {
   const [typed, setTyped] = useState("");
   const { typeToConfirm = "" } = props;
   return (
@@ -154,5 +171,49 @@ function ConfirmDialog(props: Confirmation) {
         <TextField label={`Type ${typeToConfirm} to confirm`} value={typed} onValue={setTyped} />
       )}
     </FormDialog>
+  );
+}
+
+export interface CurrentState<State> {
+  /** Shown until the state has been read, and if the change no longer applies. */
+  title: string;
+  read(signal: AbortSignal): Promise<State>;
+  /** If set, the state is read again at this interval while the dialog is open. */
+  refreshMs?: number;
+  /** Returns a `FormDialog`, or a sentence that says why the change no longer applies. */
+  render(state: State): VNode | string;
+}
+
+/** Opens a dialog that describes a change from the current state, instead of from the page's copy. */
+export function openWithCurrentState<State>(props: CurrentState<State>): void {
+  openDialog(<WithCurrentState {...props} />);
+}
+
+function WithCurrentState<State>({ title, read, refreshMs, render }: CurrentState<State>) {
+  const close = useClose();
+  const resource = useResource(read, [], { refreshMs });
+  // The effects of the dialog's own action must not replace the dialog before the action returns.
+  const [isPending, setPending] = useState(false);
+  const shown = useRef(resource.data);
+  if (!isPending) shown.current = resource.data;
+  const content = shown.current === undefined ? "" : render(shown.current);
+  if (typeof content !== "string") {
+    const isOutdated = !isPending && resource.error !== undefined;
+    return (
+      <StateContext.Provider value={{ isOutdated, setPending }}>{content}</StateContext.Provider>
+    );
+  }
+  return (
+    <div class="dialog-delayed">
+      <Dialog title={title} onClose={close}>
+        <Loaded resource={resource}>
+          {() => (
+            <Notice tone="neutral">
+              <SafeText text={content} />
+            </Notice>
+          )}
+        </Loaded>
+      </Dialog>
+    </div>
   );
 }

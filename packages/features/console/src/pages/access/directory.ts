@@ -41,25 +41,39 @@ const ROOT_ROLE: Subject = {
   grants: [{ ...ALL_KEYS, read: true, write: true, role: ROOT, stored: null }],
 };
 
-export async function readDirectory(signal: AbortSignal): Promise<Directory> {
-  const [{ users: userNames = [] }, { roles: roleNames = [] }] = await Promise.all([
-    rpc<{ users?: string[] }>("auth/user/list", {}, signal),
-    rpc<{ roles?: string[] }>("auth/role/list", {}, signal),
-  ]);
-  const added = await readEach(
-    roleNames.filter((name) => name !== ROOT),
-    async (role) => {
-      const { perm = [] } = await rpc<{ perm?: StoredPermission[] }>(
-        "auth/role/get",
-        { role },
-        signal,
-      );
-      return { name: role, grants: perm.map((stored) => grantOf(role, stored)) };
-    },
+/** Returns the names of all roles, starting with root. */
+export async function listRoles(signal: AbortSignal): Promise<string[]> {
+  const { roles = [] } = await rpc<{ roles?: string[] }>("auth/role/list", {}, signal);
+  return [ROOT, ...roles.filter((name) => name !== ROOT)];
+}
+
+export async function listUsers(signal: AbortSignal): Promise<string[]> {
+  return (await rpc<{ users?: string[] }>("auth/user/list", {}, signal)).users ?? [];
+}
+
+export async function readRole(role: string, signal: AbortSignal): Promise<Subject> {
+  if (role === ROOT) return ROOT_ROLE;
+  const { perm = [] } = await rpc<{ perm?: StoredPermission[] }>("auth/role/get", { role }, signal);
+  return { name: role, grants: perm.map((stored) => grantOf(role, stored)) };
+}
+
+export async function readRolesOf(name: string, signal?: AbortSignal): Promise<string[]> {
+  return (await rpc<{ roles?: string[] }>("auth/user/get", { name }, signal)).roles ?? [];
+}
+
+/** Returns the names of the users who have `role`. */
+export async function readHolders(role: string, signal: AbortSignal): Promise<string[]> {
+  const holders = await readEach(await listUsers(signal), async (name) =>
+    (await readRolesOf(name, signal)).includes(role) ? [name] : [],
   );
-  const roles = [ROOT_ROLE, ...added];
+  return holders.flat();
+}
+
+export async function readDirectory(signal: AbortSignal): Promise<Directory> {
+  const [userNames, roleNames] = await Promise.all([listUsers(signal), listRoles(signal)]);
+  const roles = await readEach(roleNames, (role) => readRole(role, signal));
   const users = await readEach(userNames, async (name) => {
-    const { roles: held = [] } = await rpc<{ roles?: string[] }>("auth/user/get", { name }, signal);
+    const held = await readRolesOf(name, signal);
     const grants = roles.filter((role) => held.includes(role.name)).flatMap((role) => role.grants);
     return { name, roles: held, grants };
   });

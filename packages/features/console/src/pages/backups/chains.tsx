@@ -12,7 +12,11 @@ import { Table } from "../../ui/table.tsx";
 import { copyText } from "../../ui/transfer.ts";
 import type { Chain, Point } from "./types.ts";
 
-const times = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
+const times = new Intl.DateTimeFormat(undefined, {
+  dateStyle: "medium",
+  timeStyle: "long",
+  hourCycle: "h23",
+});
 
 function Time({ point: { time } }: { point: Pick<Point, "time"> }) {
   return (
@@ -26,12 +30,13 @@ function CopyCommand({ url, chain, point }: { url: string; chain: Chain; point: 
   const command = `kvorum backup restore --from ${shellWord(url)} --chain ${shellWord(chain.name)} --index ${point.index}`;
   return (
     <Button
-      variant="ghost"
       isSmall
       icon={Copy}
-      label={`Copy the command that restores revision ${point.revision}`}
+      label={`Copy restore command for revision ${point.revision}`}
       onClick={() => copyText(command, "command")}
-    />
+    >
+      <span class="wide-only">Copy restore command</span>
+    </Button>
   );
 }
 

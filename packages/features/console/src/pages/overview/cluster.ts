@@ -46,6 +46,16 @@ export interface Cluster {
 
 export const nameOf = ({ name, id }: Member): string => name || id;
 
+/**
+ * Returns the names of the members that the alarms refer to. A corruption alarm has member ID 0 if
+ * no majority of members has the same hash.
+ */
+export function namesOf({ members }: Cluster, alarms: readonly Alarm[]): string {
+  const nameFor = ({ member }: Alarm) =>
+    member === "0" ? "the whole cluster" : members.find(({ id }) => id === member)?.name || member;
+  return alarms.map(nameFor).join(", ");
+}
+
 /** Converts a hexadecimal ID to the decimal format that the gateway's JSON uses. */
 export const decimalId = (id: string): string => BigInt(`0x${id}`).toString();
 
@@ -63,6 +73,22 @@ export const isHealthy = (member: Member): boolean => member.reachable && !isSta
 export function failureTolerance(members: readonly Member[], isCounted = isHealthy): number {
   const voters = members.filter(({ isLearner }) => !isLearner);
   return voters.filter(isCounted).length - quorumOf(voters.length);
+}
+
+/** Explains why the strict reconfiguration check has rejected the removal of the member `id`. */
+export function explainRejectedRemoval(members: readonly Member[], id: string): string {
+  const remaining = members.filter((member) => !member.isLearner && member.id !== id);
+  if (remaining.length === 0) return "It is the only voter.";
+  const needed = `The remaining voters need a quorum of ${quorumOf(remaining.length)}`;
+  if (failureTolerance(remaining) >= 0)
+    return `${needed}, and a voter counts only after it has been connected for 5 seconds. Try again shortly.`;
+  const faults = remaining
+    .filter((member) => !isHealthy(member))
+    .map((member) => {
+      if (member.name === "") return `${member.id} has not started`;
+      return `${member.name} ${member.reachable ? "has a stalled disk" : "is unreachable"}`;
+    });
+  return `${needed}, but ${faults.join(" and ")}. Repair or remove the unhealthy voters first.`;
 }
 
 export function healthOf({

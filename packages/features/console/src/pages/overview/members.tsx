@@ -164,7 +164,7 @@ function Actions({ view, member }: { view: ClusterView; member: Member }) {
       items={[
         canLead && { title: "Make leader", icon: Crown, run: () => makeLeader(view, member) },
         isLearner && { title: "Promote", icon: ArrowBigUp, run: () => promote(view, member) },
-        reachable && { title: "Defragment", icon: Shrink, run: () => defragment(view, [member]) },
+        reachable && { title: "Defragment", icon: Shrink, run: () => defragment(view, member) },
         { title: "Change peer URLs", icon: Link, run: () => changePeerUrls(view, member) },
         members.length > 1 && {
           title: "Remove",

@@ -3,16 +3,25 @@
 import { Copy } from "lucide";
 import { useState } from "preact/hooks";
 import { rpc } from "../../api/client.ts";
+import { isProblem } from "../../api/problem.ts";
 import { formatCount } from "../../text/format.ts";
 import { shellWord } from "../../text/shell.ts";
 import { Button } from "../../ui/button.tsx";
-import { confirmAction, Dialog, FormDialog, openDialog, useClose } from "../../ui/dialog.tsx";
+import { ConfirmDialog, Dialog, FormDialog, openDialog, useClose } from "../../ui/dialog.tsx";
 import { Checkbox, TextField } from "../../ui/fields.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { Notice } from "../../ui/states.tsx";
 import { toast } from "../../ui/toast.tsx";
 import { copyText } from "../../ui/transfer.ts";
-import { decimalId, failureTolerance, type Member, nameOf, quorumOf } from "./cluster.ts";
+import {
+  decimalId,
+  explainRejectedRemoval,
+  failureTolerance,
+  type Member,
+  nameOf,
+  quorumOf,
+} from "./cluster.ts";
+import { openClusterDialog, openMemberDialog, readCluster } from "./cluster-dialog.ts";
 import { type ClusterView, callMember } from "./maintenance.tsx";
 
 interface AddedMember {
@@ -54,8 +63,8 @@ function QuorumAfter({ members }: { members: readonly Member[] }) {
   );
 }
 
-export function addMember(view: ClusterView): void {
-  openDialog(<AddDialog {...view} />);
+export function addMember({ reload }: ClusterView): void {
+  openClusterDialog("Add a member", (cluster) => <AddDialog cluster={cluster} reload={reload} />);
 }
 
 function AddDialog({ cluster, reload }: ClusterView) {
@@ -135,11 +144,13 @@ function StartDialog({ flags, isLearner }: { flags: string; isLearner: boolean }
   );
 }
 
-export function changePeerUrls(view: ClusterView, member: Member): void {
-  openDialog(<PeerUrlsDialog {...view} member={member} />);
+export function changePeerUrls({ reload }: ClusterView, listed: Member): void {
+  openMemberDialog("Change peer URLs", listed, (_cluster, member) => (
+    <PeerUrlsDialog member={member} reload={reload} />
+  ));
 }
 
-function PeerUrlsDialog({ member, reload }: ClusterView & { member: Member }) {
+function PeerUrlsDialog({ member, reload }: { member: Member; reload(): void }) {
   const [urls, setUrls] = useState(member.peerUrls.join(", "));
   const peerURLs = splitUrls(urls);
   const action = async () => {
@@ -170,35 +181,42 @@ function PeerUrlsDialog({ member, reload }: ClusterView & { member: Member }) {
   );
 }
 
-export function promote({ cluster, reload }: ClusterView, member: Member): void {
-  const after = cluster.members.map((one) => (one === member ? { ...one, isLearner: false } : one));
-  confirmAction({
-    title: "Promote learner",
-    confirmLabel: "Promote",
-    body: (
-      <>
+export function promote({ reload }: ClusterView, listed: Member): void {
+  const title = "Promote learner";
+  openMemberDialog(title, listed, ({ members }, member) => {
+    if (!member.isLearner) return `${nameOf(member)} is already a voter.`;
+    const after = members.map((one) => (one === member ? { ...one, isLearner: false } : one));
+    const action = async () => {
+      await rpc("cluster/member/promote", { ID: decimalId(member.id) });
+      toast(`Promoted ${nameOf(member)}`);
+      reload();
+    };
+    return (
+      <FormDialog title={title} submitLabel="Promote" action={action}>
         <p>
           <Name member={member} /> becomes a voter. This fails unless it has caught up with the
           leader.
         </p>
         <QuorumAfter members={after} />
-      </>
-    ),
-    async action() {
-      await rpc("cluster/member/promote", { ID: decimalId(member.id) });
-      toast(`Promoted ${nameOf(member)}`);
-      reload();
-    },
+      </FormDialog>
+    );
   });
 }
 
-export function remove({ cluster, reload }: ClusterView, member: Member): void {
-  confirmAction({
-    title: "Remove member",
-    confirmLabel: "Remove member",
-    isDanger: true,
-    typeToConfirm: /^[!-~]+$/.test(member.name) ? member.name : member.id,
-    body: (
+async function removeMember(member: Member): Promise<void> {
+  try {
+    await rpc("cluster/member/remove", { ID: decimalId(member.id) });
+  } catch (cause) {
+    if (!isProblem(cause, "Unhealthy", "NotEnoughStarted")) throw cause;
+    const reason = explainRejectedRemoval((await readCluster()).members, member.id);
+    throw new Error(`${nameOf(member)} was not removed. ${reason}`, { cause });
+  }
+}
+
+export function remove({ reload }: ClusterView, listed: Member): void {
+  const title = "Remove member";
+  openMemberDialog(title, listed, (cluster, member) => {
+    const body = (
       <>
         <p>
           <Name member={member} /> stops, and can join again only with an empty data directory.
@@ -210,29 +228,42 @@ export function remove({ cluster, reload }: ClusterView, member: Member): void {
           <QuorumAfter members={cluster.members.filter((one) => one !== member)} />
         )}
       </>
-    ),
-    async action() {
-      await rpc("cluster/member/remove", { ID: decimalId(member.id) });
+    );
+    const action = async () => {
+      await removeMember(member);
       toast(`Removed ${nameOf(member)}`);
       reload();
-    },
+    };
+    return (
+      <ConfirmDialog
+        title={title}
+        confirmLabel={title}
+        isDanger
+        typeToConfirm={/^[!-~]+$/.test(member.name) ? member.name : member.id}
+        body={body}
+        action={action}
+      />
+    );
   });
 }
 
-export function makeLeader({ cluster, reload }: ClusterView, member: Member): void {
-  confirmAction({
-    title: "Transfer leadership",
-    confirmLabel: "Transfer",
-    body: (
-      <p>
-        <Name member={member} /> becomes the leader. Requests that are in progress may fail and need
-        a retry.
-      </p>
-    ),
-    async action() {
-      await callMember(cluster.leader!, "transfer-leadership", { targetID: decimalId(member.id) });
+export function makeLeader({ reload }: ClusterView, listed: Member): void {
+  const title = "Transfer leadership";
+  openMemberDialog(title, listed, ({ leader }, member) => {
+    if (leader === null) return "The cluster has no leader.";
+    if (leader === member.id) return `${nameOf(member)} is already the leader.`;
+    const action = async () => {
+      await callMember(leader, "transfer-leadership", { targetID: decimalId(member.id) });
       toast(`${nameOf(member)} is now the leader`);
       reload();
-    },
+    };
+    return (
+      <FormDialog title={title} submitLabel="Transfer" action={action}>
+        <p>
+          <Name member={member} /> becomes the leader. Requests that are in progress may fail and
+          need a retry.
+        </p>
+      </FormDialog>
+    );
   });
 }

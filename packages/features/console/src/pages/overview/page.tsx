@@ -12,6 +12,7 @@ import { Card, PageHeader, Stat } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { ErrorState, Loaded } from "../../ui/states.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
+import { BackupState } from "./backup-state.tsx";
 import { Charts } from "./charts.tsx";
 import {
   type Cluster,
@@ -22,6 +23,7 @@ import {
   nameOf,
   quorumOf,
 } from "./cluster.ts";
+import { CLUSTER_REFRESH_MS, readCluster } from "./cluster-dialog.ts";
 import { Findings } from "./findings.tsx";
 import { HistoryCharts } from "./history-charts.tsx";
 import { type ClusterView, compact, defragment, downloadSnapshot } from "./maintenance.tsx";
@@ -30,7 +32,6 @@ import { addMember } from "./membership.tsx";
 import { addSample, type Sample, type Stats } from "./samples.ts";
 import { Warnings } from "./warnings.tsx";
 
-const CLUSTER_REFRESH_MS = 2000;
 const STATS_REFRESH_MS = 1000;
 const PERIODS = [
   { id: "hour", title: "Last hour" },
@@ -54,9 +55,7 @@ async function readStats(signal: AbortSignal): Promise<Stats> {
 }
 
 export function Page() {
-  const report = useResource((signal) => call<Cluster>("GET", "cluster", { signal }), [], {
-    refreshMs: CLUSTER_REFRESH_MS,
-  });
+  const report = useResource(readCluster, [], { refreshMs: CLUSTER_REFRESH_MS });
   const stats = useResource(readStats, [], { refreshMs: STATS_REFRESH_MS });
   const view = report.data && { cluster: report.data, reload: report.reload };
   const isLive = route.value.params["period"] === "live";
@@ -132,14 +131,13 @@ export function Page() {
 }
 
 function commandsOf(view: ClusterView) {
-  const { members } = view.cluster;
   const changes = [
     { title: "Compact history", button: "Compact", icon: Scissors, run: () => compact(view) },
     {
       title: "Defragment all members",
       button: "Defragment",
       icon: Shrink,
-      run: () => defragment(view, members),
+      run: () => defragment(view),
     },
     { title: "Add a member", button: "", icon: Plus, run: () => addMember(view) },
   ];
@@ -197,6 +195,7 @@ function Figures(props: { cluster: Cluster; local: Member | undefined; stats: St
         value={status ? formatBytes(status.dbSize) : "–"}
         hint={status?.quota ? `of a ${formatBytes(status.quota)} quota` : "No quota"}
       />
+      {me().isRoot && <BackupState />}
     </div>
   );
 }

@@ -5,14 +5,7 @@ import { canAdminister } from "../../api/session.ts";
 import { Button } from "../../ui/button.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { Notice } from "../../ui/states.tsx";
-import {
-  type Alarm,
-  type Cluster,
-  failureTolerance,
-  NEARLY_FULL,
-  nameOf,
-  quotaShare,
-} from "./cluster.ts";
+import { failureTolerance, NEARLY_FULL, nameOf, namesOf, quotaShare } from "./cluster.ts";
 import { type ClusterView, compact, defragment, disarm } from "./maintenance.tsx";
 
 export function Warnings(view: ClusterView) {
@@ -30,7 +23,7 @@ export function Warnings(view: ClusterView) {
       <Step button="Compact" run={() => compact(view)}>
         Delete keys that you no longer need, and compact the history.
       </Step>
-      <Step button="Defragment all" run={() => defragment(view, members)}>
+      <Step button="Defragment all" run={() => defragment(view)}>
         Defragment the members to release the space.
       </Step>
     </>
@@ -53,7 +46,7 @@ export function Warnings(view: ClusterView) {
           <ol class="overview-steps">
             <li>Stop the affected member, and keep a copy of its data directory.</li>
             <li>Remove it, and add it again with an empty data directory.</li>
-            <Step button="Disarm" run={() => disarm(view, corrupt)}>
+            <Step button="Disarm" run={() => disarm(view, "CORRUPT")}>
               Disarm the alarm.
             </Step>
           </ol>
@@ -65,7 +58,7 @@ export function Warnings(view: ClusterView) {
           only reads and deletions.
           <ol class="overview-steps">
             {freeSpace}
-            <Step button="Disarm" run={() => disarm(view, noSpace)}>
+            <Step button="Disarm" run={() => disarm(view, "NOSPACE")}>
               Disarm the alarm.
             </Step>
           </ol>
@@ -114,14 +107,4 @@ function Step(props: { button: string; run(): void; children: ComponentChildren 
       )}
     </li>
   );
-}
-
-/**
- * Returns the names of the members that the alarms refer to. A corruption alarm has member ID 0 if
- * no majority of members has the same hash.
- */
-function namesOf({ members }: Cluster, alarms: readonly Alarm[]): string {
-  const nameFor = ({ member }: Alarm) =>
-    member === "0" ? "the whole cluster" : members.find(({ id }) => id === member)?.name || member;
-  return alarms.map(nameFor).join(", ");
 }

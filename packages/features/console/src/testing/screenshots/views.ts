@@ -24,6 +24,12 @@ async function renamePrefix(page: Page): Promise<void> {
   await page.getByText("4 to create").waitFor();
 }
 
+async function revokeLease(page: Page): Promise<void> {
+  await page.getByRole("button", { name: "Actions for" }).first().click();
+  await page.getByRole("menuitem", { name: "Revoke" }).click();
+  await page.getByText("Its client loses").waitFor();
+}
+
 async function openPalette(page: Page): Promise<void> {
   await page.keyboard.press("Control+k");
   await page.getByRole("option").first().waitFor();
@@ -46,6 +52,7 @@ export const views: readonly View[] = [
   { name: "palette", path: SETTINGS, prepare: openPalette },
   { name: "leases", path: "leases" },
   { name: "locks", path: "leases?tab=locks" },
+  { name: "revoke", path: "leases", prepare: revokeLease },
   { name: "users", path: "access" },
   { name: "roles", path: "access?tab=roles" },
   { name: "matrix", path: "access?tab=matrix" },

@@ -1,0 +1,227 @@
+/** Another client changes the state after a page or a dialog has read it. The tests share a cluster. */
+
+import assert from "node:assert/strict";
+import { after, describe, test } from "node:test";
+import { TemporaryDirectory } from "@kvorum/testkit";
+import type { Page } from "playwright-core";
+import type { Entry, RangePage } from "../api/types.ts";
+import { assertAccessible, skipWithoutBrowser } from "../testing/browser.ts";
+import { ConsoleCluster } from "../testing/console-cluster.ts";
+import type { Cluster } from "./overview/cluster.ts";
+
+const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+const dialog = (page: Page) => page.getByRole("dialog");
+const says = (page: Page, text: string | RegExp) => dialog(page).getByText(text).waitFor();
+const submitButton = (page: Page, name: string) =>
+  dialog(page).getByRole("button", { name, exact: true });
+
+async function choose(page: Page, subject: string, item: string): Promise<void> {
+  await button(page, `Actions for ${subject}`).click();
+  await page.getByRole("menuitem", { name: item }).click();
+}
+
+async function close(page: Page, name = "Close"): Promise<void> {
+  await submitButton(page, name).click();
+  await dialog(page).waitFor({ state: "detached" });
+}
+
+describe("the console acts on the current state", { skip: skipWithoutBrowser }, () => {
+  const archive = TemporaryDirectory.create({ name: "backups" });
+  const fixture = ConsoleCluster.forSuite([
+    `--backup-url=${archive.path}`,
+    "--backup-segment-interval=500ms",
+    "--backup-verify-interval=0",
+  ]);
+  after(() => archive.remove());
+  const rpc = <Result>(method: string, body: object) =>
+    fixture.api<Result>("POST", `rpc/${method}`, body);
+  const grant = async () => (await fixture.api<{ lease: string }>("POST", "leases?ttl=1h")).lease;
+  const put = (key: string, value: string, lease?: string) =>
+    fixture.api<Entry>("PUT", `keys?key=${key}${lease ? `&lease=${lease}` : ""}`, value);
+  const read = (key: string) => fixture.api<Entry>("GET", `keys/${key}?format=json`);
+
+  test("Compact keeps a short history by default, and alarms are read again", async (t) => {
+    const { revision } = await put("history", "1");
+    const page = await fixture.open(t, "overview");
+    await button(page, "Compact").click();
+    await says(page, "Enter a number from 0");
+    assert.ok(await submitButton(page, "Compact").isDisabled());
+    await page.getByLabel("Past revisions to keep").fill("0");
+    await put("history", "2");
+    await says(page, `The history will start at revision ${revision + 1}.`);
+    await page.route("**/api/v1/cluster", (route) => route.fulfill({ status: 500 }));
+    await says(page, "this may be out of date");
+    await page.unrouteAll();
+    await close(page);
+
+    const alarm = (action: string, index: number) =>
+      rpc("maintenance/alarm", {
+        action,
+        alarm: "NOSPACE",
+        memberID: `${fixture.cluster.members[index]!.id}`,
+      });
+    await alarm("ACTIVATE", 0);
+    await button(page, "Disarm").click();
+    await says(page, "The alarm names m1.");
+    await alarm("ACTIVATE", 1);
+    await says(page, /The alarm names m\d, m\d\./);
+    await close(page, "Disarm");
+    assert.deepEqual((await fixture.api<Cluster>("GET", "cluster")).alarms, []);
+  });
+
+  test("a lock shows its holder's TTL, and is not changed after its queue has moved", async (t) => {
+    const join = async (lease: string) => {
+      const key = `job/${lease.replace(/^0+/, "")}`;
+      await put(key, "", lease);
+      return { lease, key };
+    };
+    const queued = async () =>
+      (await fixture.api<RangePage>("GET", "range?prefix=job/")).entries.length;
+    const [first, second] = [await join(await grant()), await join(await grant())];
+    const third = await join(await grant());
+    const page = await fixture.open(t, "leases?tab=locks");
+    await page.getByText(/^Holder's lease: .+ of 1 h left$/).waitFor();
+    const act = (lease: string) =>
+      page.getByRole("row", { name: lease }).getByRole("button").click();
+    await act(second.lease);
+    await fixture.api("DELETE", `keys?key=${first.key}`);
+    await submitButton(page, "Remove from queue").click();
+    await says(page, "the queue has moved");
+    await close(page);
+    assert.equal(await queued(), 2);
+
+    await page.getByText("1 waiter", { exact: true }).waitFor();
+    await act(second.lease);
+    // The client unlocks, and locks again with the same key.
+    await fixture.api("DELETE", `keys?key=${second.key}`);
+    await join(second.lease);
+    await submitButton(page, "Release lock").click();
+    await says(page, "the queue has moved");
+    await close(page);
+    await page.getByRole("row", { name: `Holder ${third.lease}` }).waitFor();
+    await act(second.lease);
+    await close(page, "Remove from queue");
+    assert.equal(await queued(), 1);
+  });
+
+  test("Revoke lists the keys that the lease has now", async (t) => {
+    const lease = await grant();
+    await grant();
+    const page = await fixture.open(t, "leases");
+    await choose(page, lease, "Revoke");
+    await says(page, "deletes 0 keys");
+    await put("attached-later", "", lease);
+    await says(page, "attached-later");
+    await fixture.api("DELETE", `leases/${lease}`);
+    await says(page, "This lease no longer exists");
+    await assertAccessible(page);
+  });
+
+  test("a restored key loses a later lease only if it was permanent", async (t) => {
+    const lease = await grant();
+    for (const [pastLease, notice, expected] of [
+      [undefined, "loses its lease", null],
+      [await grant(), "keeps its current lease", lease],
+    ] as const) {
+      const { revision } = await put("restored", "good", pastLease);
+      await put("restored", "bad", lease);
+      const page = await fixture.open(t, "keys?key=restored&tab=history");
+      await button(page, `Restore ${revision}`).click();
+      await says(page, notice);
+      await close(page, "Restore");
+      const entry = await read("restored");
+      assert.deepEqual([entry.value, entry.lease], ["good", expected]);
+    }
+  });
+
+  test("an undo in the editor does not undo a merge", async (t) => {
+    await put("merged", "a\nb\nc\nd\n");
+    const page = await fixture.open(t, "keys?key=merged");
+    const editor = page.locator(".cm-content[contenteditable=true]");
+    await button(page, "Edit").click();
+    await editor.press("Control+Home");
+    await editor.press("1");
+    await put("merged", "a\nb\nc\nD\n");
+    await button(page, "Save").click();
+    await close(page, "Merge and review");
+    await editor.getByText("D", { exact: true }).waitFor();
+    await editor.press("Control+z");
+    assert.match(await editor.innerText(), /^1a\n.*D/s);
+  });
+
+  test("the Access dialogs show the users and roles as they are now", async (t) => {
+    const perm = { permType: "READ", key: btoa("k") };
+    await rpc("auth/role/add", { name: "team" });
+    await rpc("auth/role/grant", { name: "team", perm });
+    await rpc("auth/user/add", { name: "ann", password: "pw" });
+    const page = await fixture.open(t, "access?tab=roles");
+    await button(page, "Actions for team").waitFor();
+    await rpc("auth/user/add", { name: "root", password: "pw" });
+    await rpc("auth/user/grant", { user: "ann", role: "team" });
+    await rpc("auth/role/grant", { name: "team", perm: { ...perm, permType: "READWRITE" } });
+
+    await choose(page, "team", "Delete");
+    await says(page, "This immediately affects ann.");
+    await close(page);
+    await button(page, "Revoke the permission for k").click();
+    await says(page, "This immediately affects ann.");
+    await says(page, /Read and write/i);
+    await close(page);
+    await button(page, "Enable authentication").click();
+    await says(page, "This sets the password of the user");
+    await close(page);
+
+    await page.getByRole("tab", { name: "Users" }).click();
+    await choose(page, "ann", "Edit roles");
+    const box = (name: string) => dialog(page).getByLabel(name, { exact: true });
+    assert.ok(await box("team").isChecked());
+    await box("team").uncheck();
+    await rpc("auth/user/grant", { user: "ann", role: "root" });
+    await submitButton(page, "Save roles").click();
+    await says(page, "the user's roles have changed");
+    assert.ok(await box("root").isChecked());
+    await box("root").uncheck();
+    await close(page, "Save roles");
+    assert.deepEqual(
+      (await rpc<{ roles?: string[] }>("auth/user/get", { name: "ann" })).roles ?? [],
+      [],
+    );
+  });
+
+  test("the restore command includes the writes since the archive was listed", async (t) => {
+    const { chain } = await fixture.api<{ chain: string }>("POST", "backups");
+    const page = await fixture.open(t, "overview");
+    await page.getByRole("link", { name: "Backups: OK" }).click();
+    const range = page
+      .getByRole("table", { name: "Restorable ranges" })
+      .getByRole("row", { name: chain });
+    await range.getByText("Copy restore command").waitFor();
+    assert.match(await range.locator("time").first().innerText(), /:\d\d\D* [A-Z]{3}/);
+    // Later listings are withheld, so only the status can show the write.
+    await page.route("**/api/v1/backups", () => {});
+    const { revision } = await put("newest", "v");
+    await range
+      .getByRole("button", { name: `Copy restore command for revision ${revision}` })
+      .waitFor();
+  });
+
+  test("the member dialogs follow the cluster, and explain a rejected removal", async (t) => {
+    const { cluster, member } = fixture;
+    const [, second, third] = cluster.members;
+    await cluster.moveLeader(member);
+    const page = await fixture.open(t, "overview");
+    await choose(page, "m2", "Make leader");
+    await says(page, "becomes the leader");
+    await cluster.moveLeader(second!);
+    await says(page, "m2 is already the leader.");
+    await close(page);
+
+    await choose(page, "m2", "Remove");
+    await page.getByLabel("Type m2 to confirm").fill("m2");
+    await says(page, "One more failure would stop the cluster.");
+    await third!.kill();
+    await says(page, "The cluster will be unavailable");
+    await submitButton(page, "Remove member").click();
+    await says(page, /m2 was not removed.*m3 is unreachable/);
+  });
+});
