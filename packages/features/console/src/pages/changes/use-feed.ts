@@ -1,4 +1,4 @@
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { read } from "../../api/staleness.ts";
 import type { Change } from "../../api/types.ts";
 import { watch } from "../../api/watch.ts";
@@ -50,7 +50,8 @@ export function useFeed(prefix: string, isPaused: boolean): Feed {
     Object.assign(feed, fields);
     render({});
   };
-  useEffect(() => {
+  // A layout effect stops the watch before "Paused" appears, so no change is added after that.
+  useLayoutEffect(() => {
     if (isPaused || feed.isBrowsing) return;
     const controller = new AbortController();
     const { signal } = controller;
