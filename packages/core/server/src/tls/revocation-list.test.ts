@@ -171,6 +171,19 @@ test("a truncated first PEM list applies completely or is an error", async () =>
   assert.deepEqual([...outcomes], ["error", "applies without a signature", "applies"]);
 });
 
+test("a first PEM list that lacks its END marker is reported although it applies", () => {
+  const first = String(pem(listBy("root", "01")));
+  const truncated = Buffer.from(first.slice(0, first.indexOf("-----END")));
+  const steps = revokedSerials(Buffer.concat([truncated, pem(listBy("team", "02"))]));
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  assert.equal(step.value.lists.length, 2);
+  assert.match(
+    step.value.skipped.join(),
+    /^the list at byte \d+: missing END marker for X509 CRL$/,
+  );
+});
+
 /** Returns the issuers and serial numbers that are rejected, out of nine certificates. */
 function rejectedBy(revoked: RevokedSerials): string[] {
   return ["root", "team", "other"].flatMap((issuerCommonName) =>

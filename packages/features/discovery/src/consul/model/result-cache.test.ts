@@ -33,3 +33,16 @@ test("the known revisions are bounded, but those that clients still use are kept
   for (let revision = 12; revision < 100; revision++) assert.equal(await read(revision, 11), 10);
   assert.equal(await read(100, 12), 100);
 });
+
+test("an outdated index stays outdated for a retry, or for a second client", async () => {
+  const read = reader();
+  await read(10, 0);
+  assert.equal(await read(30, 20), 30);
+  assert.equal(await read(30, 20), 30);
+});
+
+test("a client without an index, or with one from before the result, gets the index of the result", async () => {
+  const read = reader();
+  await read(10, 0);
+  for (const clientIndex of [0, 5]) assert.equal(await read(30, clientIndex), 10);
+});
