@@ -34,6 +34,10 @@ export type StorageErrorCode =
   | "engine-failed"
   /** An LMDB commit timed out. */
   | "commit-stalled"
+  /** The store cannot be replaced while it is open elsewhere. It is unchanged and stays usable. */
+  | "in-use"
+  /** A view was closed so that a snapshot could replace the store. The store stays usable. */
+  | "interrupted"
   /** The object was used after close(), or after one of the fatal errors above. */
   | "closed";
 

@@ -17,7 +17,24 @@ export interface FileStatus {
   readonly mode: number;
 }
 
+/** What a platform allows. Code that depends on the platform checks these rules, never its name. */
+export interface FileRules {
+  /**
+   * Whether open files never prevent a rename or a removal. If false:
+   * - A file that any process has open cannot be replaced.
+   * - A directory that contains an open file can be neither renamed nor removed.
+   * - A file that LMDB has open can be neither renamed nor removed.
+   */
+  readonly canMoveOpenFiles: boolean;
+  /** Whether `FileStatus.mode` determines who can access a file. */
+  readonly hasPermissionBits: boolean;
+}
+
+export const POSIX_RULES: FileRules = { canMoveOpenFiles: true, hasPermissionBits: true };
+export const WINDOWS_RULES: FileRules = { canMoveOpenFiles: false, hasPermissionBits: false };
+
 export interface FileSystem {
+  readonly rules: FileRules;
   /**
    * Opens a file in one of these modes:
    * - `read` opens an existing file for reading.
@@ -76,7 +93,8 @@ export interface OpenFile {
    * Tries to acquire an exclusive lock on the whole file without blocking. Returns false if the
    * lock is already held. The lock is an open file description lock, the type that Go etcd uses on
    * WAL segments. The kernel releases it when the file is closed or the process exits for any
-   * reason. A `shared` lock conflicts only with exclusive ones, and needs no write access.
+   * reason. A `shared` lock conflicts only with exclusive ones, and needs no write access. A lock
+   * never prevents reads or writes.
    */
   lock(kind?: "shared"): boolean;
   unlock(): void;

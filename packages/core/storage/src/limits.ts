@@ -116,6 +116,13 @@ export const VERIFY_SLICE_BYTES = 512 << 10;
 export const APPENDED_FROM_BYTES = 384;
 
 /**
+ * If an open store cannot be replaced, a replacement waits this long for the store's readers, and
+ * as long again for other programs. It retries a rejected rename every SWAP_RETRY_MS.
+ */
+export const SWAP_WAIT_MS = 5000;
+export const SWAP_RETRY_MS = 250;
+
+/**
  * Maximum number of concurrent read transactions across all threads. At the limit, opening a
  * transaction fails.
  */

@@ -2,12 +2,13 @@
 
 import { formatSize } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
+import { StorageError } from "@kvorum/storage";
 import type { MemberEnvironment } from "../common/member-options.ts";
 import type { Disk } from "./disk.ts";
 
 /**
- * Defragments the store while reads and writes continue. On failure, rejects with RequestError
- * NoSpace and loses no data.
+ * Defragments the store while reads and writes continue. On failure, rejects with StorageError
+ * `in-use` or RequestError NoSpace, and loses no data.
  */
 export async function defragment(
   { backend, directory }: Disk,
@@ -22,6 +23,7 @@ export async function defragment(
     await backend.defragment();
   } catch (error) {
     logger.warn("failed to defragment", { error: String(error) });
+    if (error instanceof StorageError && error.code === "in-use") throw error;
     throw new RequestError("NoSpace");
   } finally {
     metrics.defragInflight.set(0);

@@ -3,8 +3,10 @@
  * mapping errors to statuses. docs/spec/api.md 1 notes and 10.
  */
 
+import { messageOf } from "@kvorum/base";
 import type { CallContext, GrpcRoutes, StreamCall, UnaryCall } from "@kvorum/http2";
 import { DecodeError, GrpcStatus, RequestError } from "@kvorum/proto";
+import { StorageError } from "@kvorum/storage";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import { InnerCall } from "./local-calls.ts";
 import type { ServedMember } from "./served-member.ts";
@@ -135,6 +137,10 @@ export function failCall(
     else call.fail(error.status, error.message);
   } else if (error instanceof DecodeError) {
     call.fail(GrpcStatus.Internal, `grpc: error unmarshalling request: proto: ${error.message}`);
+  } else if (error instanceof StorageError && error.code === "in-use") {
+    call.fail(GrpcStatus.FailedPrecondition, `etcdserver: ${messageOf(error.cause)}`);
+  } else if (error instanceof StorageError && error.code === "interrupted") {
+    call.fail(GrpcStatus.Unavailable, `etcdserver: ${messageOf(error.cause)}`);
   } else {
     member.fail(error);
     call.fail(GrpcStatus.Internal, "internal error");

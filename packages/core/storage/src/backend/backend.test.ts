@@ -7,6 +7,9 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { bytesToHex, bytesToLatin1, latin1ToBytes, SeededRandom, utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
+import type { FileSystem } from "../file-system.ts";
+import { NodeFileSystem } from "../node-file-system.ts";
+import { WindowsFileSystem } from "../testing/windows-file-system.ts";
 import type { Backend } from "./backend-port.ts";
 import { type BucketName, bucketNames, isRevisionKey, readUint64, revisionKey } from "./buckets.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
@@ -28,6 +31,9 @@ function freshDirectory(): string {
 
 interface Kind {
   readonly name: string;
+  readonly skip?: string | false;
+  /** Set if a defragmentation waits for open views; see reopening-swap.test.ts. */
+  readonly waitsForViews?: boolean;
   /** Opens a new store. `reopen` opens a new backend on the same data. */
   open(): { backend: Backend; reopen: () => Promise<Backend> };
 }
@@ -47,30 +53,36 @@ const kinds: readonly Kind[] = [
       };
     },
   },
+  { name: "LmdbBackend", open: () => openLmdb(new NodeFileSystem()) },
   {
-    name: "LmdbBackend",
-    open: () => {
-      const directory = freshDirectory();
-      const open = (): LmdbBackend =>
-        LmdbBackend.open({
-          directory,
-          timers: frozenTimers,
-          onFailure: (error) => {
-            throw error;
-          },
-        });
-      let backend = open();
-      return {
-        backend,
-        reopen: async () => {
-          await backend.close();
-          backend = open();
-          return backend;
-        },
-      };
-    },
+    name: "LmdbBackend with Windows' rules",
+    skip: WindowsFileSystem.skip,
+    waitsForViews: true,
+    open: () => openLmdb(new WindowsFileSystem()),
   },
 ];
+
+function openLmdb(fileSystem: FileSystem): ReturnType<Kind["open"]> {
+  const directory = freshDirectory();
+  const open = (): LmdbBackend =>
+    LmdbBackend.open({
+      directory,
+      fileSystem,
+      timers: frozenTimers,
+      onFailure: (error) => {
+        throw error;
+      },
+    });
+  let backend = open();
+  return {
+    backend,
+    reopen: async () => {
+      await backend.close();
+      backend = open();
+      return backend;
+    },
+  };
+}
 
 function flushed(backend: Backend): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -89,7 +101,7 @@ function contents(backend: Backend, bucket: BucketName, from = "", to: string | 
 }
 
 for (const kind of kinds) {
-  describe(kind.name, () => {
+  describe(kind.name, { skip: kind.skip ?? false }, () => {
     test("a partly applied entry is never committed and is lost when the backend closes", async () => {
       const { backend, reopen } = kind.open();
       const marker = { term: 1, confState: null };
@@ -307,7 +319,7 @@ for (const kind of kinds) {
       backend.putRevision(200, 0, false, utf8ToBytes("later"));
       backend.setApplied({ index: 6, term: 1, confState: null });
       await flushed(backend);
-      await backend.defragment();
+      if (!kind.waitsForViews) await backend.defragment();
       let count = 0;
       view.scan("key", { start: new Uint8Array(0), end: null }, (key, value) => {
         assert.ok(isRevisionKey(key));
@@ -339,7 +351,7 @@ for (const kind of kinds) {
       const view = backend.openRevisions();
       backend.delete("key", revisionKey({ main: 3, sub: 0, tombstone: false }));
       await flushed(backend);
-      await backend.defragment();
+      if (!kind.waitsForViews) await backend.defragment();
       for (let main = 2; main < 6; main++) {
         assert.deepEqual(Buffer.from(view.getRevision(main, 0)!), Buffer.from(`record ${main}`));
       }

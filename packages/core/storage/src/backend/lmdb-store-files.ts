@@ -146,6 +146,15 @@ export class LmdbStoreFiles {
     this.fileSystem.rename({ from: path + LOCK_SUFFIX, to: this.path + LOCK_SUFFIX });
   }
 
+  /**
+   * Like `takeName`, but for closed files. The store's lock file is removed first, because it must
+   * never describe another file's transactions.
+   */
+  takeNameWhileClosed(path: string): void {
+    this.fileSystem.remove(this.path + LOCK_SUFFIX);
+    this.fileSystem.rename({ from: path, to: this.path });
+  }
+
   syncNames(): void {
     this.fileSystem.syncDirectory(dirname(this.path));
   }

@@ -12,3 +12,4 @@ export {
   SimulatedFileSystem,
   type UnsyncedChange,
 } from "./simulated-file-system.ts";
+export { WindowsFileSystem } from "./windows-file-system.ts";

@@ -24,7 +24,13 @@
 import { posix } from "node:path";
 import { assert, type SeededRandom } from "@kvorum/base";
 import { StorageError, type StorageErrorCode } from "../errors.ts";
-import type { FileStatus, FileSystem, OpenFile } from "../file-system.ts";
+import {
+  type FileRules,
+  type FileStatus,
+  type FileSystem,
+  type OpenFile,
+  POSIX_RULES,
+} from "../file-system.ts";
 import { SECTOR_BYTES } from "../limits.ts";
 
 export type DiskOperation =
@@ -327,6 +333,7 @@ export type RecordedChange = (
 ) => void;
 
 export class SimulatedFileSystem implements FileSystem {
+  readonly rules: FileRules = POSIX_RULES;
   readonly #disk: SimulatedDisk;
   #files = 0;
 

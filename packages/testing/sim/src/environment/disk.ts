@@ -179,6 +179,10 @@ export class ProcessFileSystem implements FileSystem {
     this.#process = process;
   }
 
+  get rules(): FileSystem["rules"] {
+    return this.#files.rules;
+  }
+
   /** True time as the process sees it, in milliseconds. */
   nowMs(): number {
     return this.#process.nowMs;
