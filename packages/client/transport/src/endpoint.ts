@@ -72,6 +72,11 @@ export function parseEndpoint(text: string): Endpoint {
 
 function unixEndpoint(text: string, path: string, tls: boolean): Endpoint {
   if (path === "") throw new EndpointError(`endpoint ${JSON.stringify(text)} has no path`);
+  if (process.platform === "win32") {
+    throw new EndpointError(
+      `endpoint ${JSON.stringify(text)} is a Unix socket, which Node.js does not support on Windows`,
+    );
+  }
   return { text, security: tls ? "tls" : "plain", address: { kind: "unix", path } };
 }
 

@@ -39,6 +39,8 @@ function orElse<Value>(query: () => Value, fallback: Value): Value {
 
 /** Returns the IPv4 address of the interface with the default route, or null if it is unknown. */
 export function defaultRouteAddress(): string | null {
+  // On Windows, any user can create \proc.
+  if (process.platform === "win32") return null;
   let table: string;
   try {
     table = readFileSync("/proc/net/route", "utf8");

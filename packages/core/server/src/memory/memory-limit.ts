@@ -39,6 +39,8 @@ export function processMemoryLimit(): number {
 }
 
 function readIfPossible(path: string): string | null {
+  // On Windows, any user can create \proc and \sys.
+  if (process.platform === "win32") return null;
   try {
     return readFileSync(path, "latin1");
   } catch {

@@ -76,6 +76,9 @@ function pathOf(output: string): string {
 
 /** @throws LogOutputError */
 function openJournal({ timers, journalSocket = JOURNAL_SOCKET }: LogOutputOptions): LogSink {
+  if (process.platform === "win32") {
+    throw new LogOutputError("the log output systemd/journal is not supported on Windows");
+  }
   const otherwise = new DescriptorSink({ descriptor: 2, timers, owned: false });
   try {
     return new JournalSink({ otherwise, socket: journalSocket });
