@@ -12,6 +12,11 @@ import { type FileSystem, moveLogAside } from "@kvorum/storage";
 
 const NAME = /^damaged-(\d+)$/;
 
+/** The caller's lock on the data directory. A move releases it if its open file would be in the way. */
+interface DirectoryLock {
+  release(): void;
+}
+
 export class DamagedData {
   readonly dataDirectory: string;
   readonly walDirectory: string;
@@ -32,21 +37,23 @@ export class DamagedData {
   }
 
   /** Completes an interrupted move. Returns its target, or null if there was none. */
-  resume(): string | null {
+  resume(lock?: DirectoryLock): string | null {
     const intent = this.#list(this.#member)
       .map((name) => NAME.exec(name))
       .find(Boolean);
-    return intent ? this.moveAside(Number(intent[1])) : null;
+    return intent ? this.moveAside(Number(intent[1]), lock) : null;
   }
 
   /** Returns the directory that holds the data afterwards. */
-  moveAside(timeMs: number): string {
+  moveAside(timeMs: number, lock?: DirectoryLock): string {
     const fileSystem = this.#fileSystem;
     const name = `damaged-${timeMs}`;
     const target = join(this.dataDirectory, name);
     for (const parent of [this.#member, this.dataDirectory]) this.#create(parent, name);
     if (!this.walDirectory.startsWith(this.#member + sep))
       moveLogAside(fileSystem, this.walDirectory, name);
+    // Without the lock, a member that starts now still makes the rename fail with its open files.
+    if (!fileSystem.rules.canMoveOpenFiles) lock?.release();
     fileSystem.rename({ from: this.#member, to: join(target, "member") });
     for (const directory of [target, this.dataDirectory]) fileSystem.syncDirectory(directory);
     return target;

@@ -39,7 +39,7 @@ export async function replaceDamaged(host: Host): Promise<boolean> {
     walDirectory: data.walDirectory,
   });
   try {
-    const resumed = data.resume();
+    const resumed = data.resume(directory);
     if (resumed !== null) {
       log.warn(MOVED, { path: resumed });
       return true;
@@ -53,7 +53,7 @@ export async function replaceDamaged(host: Host): Promise<boolean> {
       requireNoRecentMove(host, data);
       await awaitRemoval(host, data, await examineData(data), () => true);
     } else if (!(await removeRolledBack(host, data))) return false;
-    log.warn(MOVED, { path: data.moveAside(Math.floor(clock.wallMs())) });
+    log.warn(MOVED, { path: data.moveAside(Math.floor(clock.wallMs()), directory) });
     return true;
   } finally {
     directory.release();
