@@ -18,7 +18,10 @@ const THRESHOLDS = ["successbeforepassing", "failuresbeforewarning", "failuresbe
 const HTTP_FIELDS = ["method", "header", "body", "disableredirects"];
 const TLS_FIELDS = ["tlsskipverify", "tlsservername"];
 const DEFAULT_GRPC_PORT = 443;
-const ALWAYS_CRITICAL = ["/bin/sh", "-c", "echo the target is invalid; exit 2"];
+const ALWAYS_CRITICAL =
+  process.platform === "win32"
+    ? [process.env["ComSpec"] ?? "cmd.exe", "/d", "/c", "echo the target is invalid& exit 2"]
+    : ["/bin/sh", "-c", "echo the target is invalid; exit 2"];
 
 /** The fields of a block by their normalized names. Each keeps its spelling for error messages. */
 class Block {
