@@ -16,7 +16,8 @@ import {
 import { joinUser } from "../cluster/member-config.ts";
 import { FileBatch, firstUnused } from "../files/file-batch.ts";
 import { readText } from "../files/pem-files.ts";
-import { type Step, sh, stepLines } from "./steps.ts";
+import { initSteps } from "./platform.ts";
+import { type Step, stepLines } from "./steps.ts";
 
 export function removeMembers(session: Session, out: string): void {
   const names = [...new Set(session.flags.list("remove"))];
@@ -28,6 +29,7 @@ export function removeMembers(session: Session, out: string): void {
   const members = cluster.inventory.members.filter((member) => !removed.includes(member));
   if (members.length === 0) throw badArguments("--remove must leave at least one member");
   const { isLocal } = cluster.inventory;
+  initSteps.check(out, cluster.inventory);
 
   const joined = removed.filter(({ name }) => existsSync(join(out, name, JOIN_PASSWORD_FILE)));
 
@@ -41,20 +43,7 @@ export function removeMembers(session: Session, out: string): void {
     ? `delete its folder in ${out}`
     : "run systemctl disable --now etcd on its host";
   const steps: Step[] = [
-    {
-      text: "Remove each member from the running cluster. An initial member belongs to it even if it never started:",
-      commands: [
-        sh`. ${join(out, ADMIN_FOLDER, "env")}`,
-        // The temporary user has the role root, and remains if the join was never completed.
-        ...joined
-          .map(joinUser)
-          .map(
-            (user) =>
-              sh`if etcdctl user list | grep -qxF ${user}; then etcdctl user delete ${user}; fi`,
-          ),
-        ...names.map((name) => sh`kvorum member remove ${name} --apply`),
-      ],
-    },
+    ...initSteps.removal(out, { remaining: members, names, joinUsers: joined.map(joinUser) }),
     {
       text: `After a member is removed, ${cleanup},\nand delete its URL from the applications' endpoints.`,
       commands: [],

@@ -6,9 +6,35 @@ import * as layout from "../cluster/layout.ts";
 import { type Joining, joinUser } from "../cluster/member-config.ts";
 import { runUploaded, type Step, sh, upload } from "./steps.ts";
 
+interface Removal {
+  readonly remaining: readonly Member[];
+  readonly names: readonly string[];
+  /** The temporary users of the removed members. They have the role root, and may still exist. */
+  readonly joinUsers: readonly string[];
+}
+
+/** The steps for the shells of one platform. */
+export interface InitSteps {
+  /** @throws CommandError if the steps for this cluster cannot be expressed. */
+  check(out: string, inventory: Pick<Inventory, "isLocal">): void;
+  newCluster(out: string, inventory: Inventory): Step[];
+  joining(out: string, inventory: Inventory, added: readonly Member[], joining: Joining): Step[];
+  removal(out: string, removal: Removal): Step[];
+  /** Returns the command that renews the certificates. */
+  renewal(out: string): string;
+}
+
+export const posixSteps: InitSteps = {
+  check: () => {},
+  newCluster: newClusterSteps,
+  joining: joinSteps,
+  removal: removalSteps,
+  renewal: (out) => sh`kvorum cert renew --dir ${out}`,
+};
+
 const adminFile = (out: string, name: string) => join(out, layout.ADMIN_FOLDER, name);
 
-export function newClusterSteps(out: string, inventory: Inventory): Step[] {
+function newClusterSteps(out: string, inventory: Inventory): Step[] {
   return [
     ...startSteps(out, inventory, inventory.members),
     {
@@ -32,7 +58,7 @@ export function newClusterSteps(out: string, inventory: Inventory): Step[] {
   ];
 }
 
-export function joinSteps(
+function joinSteps(
   out: string,
   inventory: Inventory,
   added: readonly Member[],
@@ -67,6 +93,22 @@ export function joinSteps(
     ],
   });
   return steps;
+}
+
+function removalSteps(out: string, { names, joinUsers }: Removal): Step[] {
+  return [
+    {
+      text: "Remove each member from the running cluster. An initial member belongs to it even if it never started:",
+      commands: [
+        sh`. ${adminFile(out, "env")}`,
+        ...joinUsers.map(
+          (user) =>
+            sh`if etcdctl user list | grep -qxF ${user}; then etcdctl user delete ${user}; fi`,
+        ),
+        ...names.map((name) => sh`kvorum member remove ${name} --apply`),
+      ],
+    },
+  ];
 }
 
 function startSteps(out: string, inventory: Inventory, members: readonly Member[]): Step[] {

@@ -22,9 +22,9 @@ import { CA_DAYS, expiryDate, lifetimeDays, type Validity, validFor } from "../x
 import { checkCaValidity } from "./ca-source.ts";
 import { listenAddresses, newInventory, withOptions } from "./init-options.ts";
 import { removeMembers, retireFolder, saveMembers } from "./init-remove.ts";
-import { joinSteps, newClusterSteps } from "./init-steps.ts";
 import { daysFlag, defineOfflineRun, pathFlag, textFlag } from "./offline-run.ts";
-import { type Step, sh, stepLines } from "./steps.ts";
+import { initSteps, noteMissingPermissions } from "./platform.ts";
+import { type Step, stepLines } from "./steps.ts";
 
 interface Job {
   readonly session: Session;
@@ -60,6 +60,7 @@ async function createCluster(job: Job): Promise<Result> {
     throw badArguments(`--replace needs the cluster's directory as --out, but ${out} has none`);
   }
   const options = newInventory(session.flags);
+  initSteps.check(out, options);
   const inventory = { ...options, members: parseMembers(session.args, options) };
   const listen = listenAddresses(session.flags, inventory.isLocal, inventory.members);
   requireUnused(out, "choose another --out");
@@ -93,7 +94,7 @@ async function createCluster(job: Job): Promise<Result> {
     ...members,
     ...(await firstClients(job, inventory, cas.client)),
   });
-  return { inventory, added: inventory.members, steps: newClusterSteps(out, inventory) };
+  return { inventory, added: inventory.members, steps: initSteps.newCluster(out, inventory) };
 }
 
 /** Returns the folders of the administrator and the Kubernetes API server. */
@@ -119,6 +120,7 @@ async function firstClients({ out, validity }: Job, inventory: Inventory, ca: Ca
 
 async function addMembers({ session, out, validity, batch }: Job): Promise<Result> {
   const cluster = new ClusterDirectory(out);
+  initSteps.check(out, cluster.inventory);
   const names = cluster.inventory.members.map(({ name }) => name).join(", ");
   session.note(
     `${out} already has a cluster (${names}), so the new members join it. For a new cluster, set another --out.`,
@@ -151,7 +153,7 @@ async function addMembers({ session, out, validity, batch }: Job): Promise<Resul
     );
   }
   saveMembers(batch, out, inventory);
-  return { inventory, added, steps: joinSteps(out, inventory, added, joining) };
+  return { inventory, added, steps: initSteps.joining(out, inventory, added, joining) };
 }
 
 function planJoin({ args, flags }: Session, cluster: ClusterDirectory): Joining {
@@ -177,9 +179,10 @@ function report({ session, out, validity }: Job, { inventory, added, steps }: Re
     { header: ["member", "folder", "client URL", "peer URL"], rows: members.map(Object.values) },
     "",
     `Keep ${join(out, layout.CA_FOLDER)} private and back it up: its keys grant full access to the cluster.`,
-    `The certificates expire on ${expires}. Before then, run: ${sh`kvorum cert renew --dir ${out}`}`,
+    `The certificates expire on ${expires}. Before then, run: ${initSteps.renewal(out)}`,
     ...stepLines(steps),
   ]);
+  noteMissingPermissions(session, out);
   const count = inventory.members.length;
   if (count % 2 === 0) {
     session.note(

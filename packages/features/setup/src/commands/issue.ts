@@ -13,6 +13,7 @@ import { type CertificateRequest, isSelfSigned } from "../x509/ca.ts";
 import { expiryDate, validFor } from "../x509/validity.ts";
 import { caSource, checkCaValidity } from "./ca-source.ts";
 import { daysFlag, defineOfflineRun, pathFlag, textFlag } from "./offline-run.ts";
+import { noteMissingPermissions, notePosixShell } from "./platform.ts";
 import { type Step, sh, stepLines } from "./steps.ts";
 
 const PASSWORD_FILE = "password";
@@ -53,6 +54,8 @@ export const run: Run = defineOfflineRun([1, 1], async (session) => {
     `Wrote ${files.join(", ")} to ${path}. The certificate expires on ${expires}.`,
     ...stepLines(steps),
   ]);
+  notePosixShell(session, steps);
+  noteMissingPermissions(session, path);
   if (isServer && members.length > 0) {
     session.note(
       "This certificate has a new key. To add a name to a member, use kvorum cert renew --san instead.",

@@ -22,6 +22,7 @@ import { encodePkcs12 } from "../x509/pkcs12.ts";
 import { CA_DAYS, expiryDate, LEAF_DAYS, lifetimeDays, validFor } from "../x509/validity.ts";
 import { caSource, checkCaValidity } from "./ca-source.ts";
 import { daysFlag, defineOfflineRun, MAX_DAYS, textFlag } from "./offline-run.ts";
+import { notePosixShell } from "./platform.ts";
 import { type CertificateFile, renewalSteps, writeRenewalScripts } from "./renew-steps.ts";
 import {
   adoptedKeySteps,
@@ -75,6 +76,7 @@ export const run: Run = defineOfflineRun([0, Infinity], async (session) => {
     { header: ["renewed", "expires"], rows: renewed.map(Object.values) },
     ...stepLines(steps),
   ]);
+  notePosixShell(session, steps);
 });
 
 /** Verifies each signature. Otherwise, a renewal would certify whatever names a file claims. */
