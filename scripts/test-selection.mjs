@@ -116,6 +116,7 @@ export function selectTests(args, { cwd = root, listChanges = changedFiles } = {
     files: files.sort(),
     tier,
     namePattern: values.name,
+    isNarrowed,
     runsChecks: isWide && !isNarrowed && !values["skip-checks"],
     wantsHelp: values.help === true,
   };
