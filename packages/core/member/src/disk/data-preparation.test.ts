@@ -677,6 +677,7 @@ function failingAt(change: number): { fileSystem: FileSystem; count: () => numbe
   const changing = new Set(["makeDirectory", "rename", "remove", "removeTree", "syncDirectory"]);
   const dying = new Proxy(fileSystem as FileSystem, {
     get(target, name: keyof FileSystem) {
+      if (name === "rules") return target.rules;
       const method = target[name] as (...words: unknown[]) => unknown;
       return (...words: unknown[]) => {
         if (changing.has(name) || (name === "open" && words[1] !== "read")) step();

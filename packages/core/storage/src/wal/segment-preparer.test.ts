@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { FileSystem } from "../file-system.ts";
+import { type FileSystem, POSIX_RULES as rules, WINDOWS_RULES } from "../file-system.ts";
 import { WAL_FILL_SLICE_BYTES } from "../limits.ts";
 import { SegmentPreparer } from "./segment-preparer.ts";
 
@@ -18,7 +18,7 @@ test("each slice is synced before the next one, so that no sync delays the log f
       done(null);
     },
   };
-  const fileSystem = { remove() {}, open: () => file } as unknown as FileSystem;
+  const fileSystem = { rules, remove() {}, open: () => file } as unknown as FileSystem;
   const preparer = new SegmentPreparer({ fileSystem, directory: "wal" });
   const roomBytes = 3 * WAL_FILL_SLICE_BYTES;
   preparer.advance({ allowedBytes: roomBytes, roomBytes });
@@ -38,9 +38,17 @@ test("if writes wait for the disk, the rest of a slice is written asynchronously
     },
   };
   const monotonicMs = (): number => lengths.blocking;
-  const fileSystem = { remove() {}, open: () => file, monotonicMs } as unknown as FileSystem;
+  const fileSystem = { rules, remove() {}, open: () => file, monotonicMs } as unknown as FileSystem;
   const roomBytes = WAL_FILL_SLICE_BYTES;
   const preparer = new SegmentPreparer({ fileSystem, directory: "wal" });
   preparer.advance({ allowedBytes: roomBytes, roomBytes });
   assert.deepEqual(lengths, { blocking: 4096, asynchronous: roomBytes - 4096 });
+});
+
+test("nothing is preallocated if open files cannot be moved", (t) => {
+  const open = t.mock.fn();
+  const fileSystem = { rules: WINDOWS_RULES, remove() {}, open } as unknown as FileSystem;
+  const preparer = new SegmentPreparer({ fileSystem, directory: "wal" });
+  preparer.advance({ allowedBytes: WAL_FILL_SLICE_BYTES, roomBytes: WAL_FILL_SLICE_BYTES });
+  assert.equal(open.mock.callCount(), 0);
 });
