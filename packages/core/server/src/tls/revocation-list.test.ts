@@ -171,6 +171,21 @@ test("a truncated first PEM list applies completely or is an error", async () =>
   assert.deepEqual([...outcomes], ["error", "applies without a signature", "applies"]);
 });
 
+test("a truncated first list applies once its entries are complete, or it is known to have none", () => {
+  const extensions = encodeDer(0xa0, encodeDer(0x30));
+  for (const serials of [[], ["01", "03"]]) {
+    const der = listOf(serials.map((serial) => entry(serial, false)));
+    const shortest = der.indexOf(extensions) + (serials.length === 0 ? extensions.length : 0);
+    const second = String(pem(listBy("team", "02"))).replace("a comment\n", "");
+    for (let length = 0; length < der.length; length++) {
+      const text = String(pem(der.subarray(0, length))).replace(/-----END.*/, "");
+      const read = () => run(Buffer.from(text + second)).result;
+      if (length < shortest) assert.throws(read, DerError, `${length} bytes`);
+      else assert.deepEqual(read(), [...serials.map(toBigInt), 2n], `${length} bytes`);
+    }
+  }
+});
+
 test("a first PEM list that lacks its END marker is reported although it applies", () => {
   const first = String(pem(listBy("root", "01")));
   const truncated = Buffer.from(first.slice(0, first.indexOf("-----END")));
