@@ -46,3 +46,14 @@ test("a client without an index, or with one from before the result, gets the in
   await read(10, 0);
   for (const clientIndex of [0, 5]) assert.equal(await read(30, clientIndex), 10);
 });
+
+test("a change of permissions advances the index beyond that of a client that was woken", async () => {
+  const cache = new ResultCache();
+  const read = async (revision: number, tag: string, body: string, clientIndex: number) => {
+    const result = await cache.get("key", { revision, tag }, async () => ({ body }));
+    return indexForClient(result, revision, clientIndex);
+  };
+  await read(10, "a", "[]", 0);
+  assert.equal(await read(30, "b", "[]", 20), 30);
+  assert.equal(await read(30, "c", "[1]", 30), 31);
+});
