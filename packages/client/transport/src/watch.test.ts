@@ -343,30 +343,35 @@ test("an unread watch applies backpressure to its stream", async () => {
   );
 });
 
-test("WatchConnection.watch() logs in again if the server no longer recognizes the token", async () => {
-  const { connection, nextStream } = scripted({
-    credentials: { kind: "password", name: "u", password: "p" },
+for (const [code, reason] of [
+  ["Unauthenticated", "invalid auth token"],
+  ["InvalidArgument", "user name is empty"],
+]) {
+  test(`WatchConnection.watch() logs in again after the rejection "${reason}"`, async () => {
+    const { connection, nextStream } = scripted({
+      credentials: { kind: "password", name: "u", password: "p" },
+    });
+    let opened = nextStream();
+    const watch = connection.watch({ key: bytes("k") });
+    const first = await opened;
+    await settled();
+    opened = nextStream();
+    first.deliver(
+      pb.encodeWatchResponse({
+        watchId: -1n,
+        created: true,
+        canceled: true,
+        cancelReason: `rpc error: code = ${code} desc = etcdserver: ${reason}`,
+      }),
+    );
+    const second = await opened;
+    await settled();
+    assert.deepEqual(second.metadata.at(-1), ["token", "t2"]);
+    second.deliver(created(0n));
+    second.deliver(event(6));
+    assert.equal((await take(watch, 1))[0]!.events[0]!.kv?.modRevision, 6);
   });
-  let opened = nextStream();
-  const watch = connection.watch({ key: bytes("k") });
-  const first = await opened;
-  await settled();
-  opened = nextStream();
-  first.deliver(
-    pb.encodeWatchResponse({
-      watchId: -1n,
-      created: true,
-      canceled: true,
-      cancelReason: "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token",
-    }),
-  );
-  const second = await opened;
-  await settled();
-  assert.deepEqual(second.metadata.at(-1), ["token", "t2"]);
-  second.deliver(created(0n));
-  second.deliver(event(6));
-  assert.equal((await take(watch, 1))[0]!.events[0]!.kv?.modRevision, 6);
-});
+}
 
 test("a watch rejected for a non-renewable token does not affect other watches", async () => {
   const { connection, nextStream } = scripted({ credentials: { kind: "token", token: "old" } });
