@@ -269,6 +269,12 @@ export class QueueStorage {
     return await this.#run(guard, [delay, { put: `attempts/${id}`, value }], call);
   }
 
+  /** Releases a claim whose item was not delivered, so that it does not count as an attempt. */
+  async undoClaim(claim: Claim<unknown>): Promise<void> {
+    const record = { ...claim.record, attempts: claim.record.attempts - 1 };
+    await this.scheduleRetry({ id: claim.id, record, guard: this.held(claim) }, 0, {});
+  }
+
   /** Moves an item to the dead letters. Returns false if `guard` fails. */
   async deadLetter({ id, record, guard }: Candidate, call: CallOptions): Promise<boolean> {
     const item = await this.#keys.entry(`items/${id}`, call);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { collectGarbage, settled } from "@kvorum/base/testing";
 import { CallFailure } from "@kvorum/client";
 import { LeaseLostError } from "../lease.ts";
+import { CLEANUP_GRACE_MS } from "../limits.ts";
 import type { Store } from "../store.ts";
 import { SmallEtcd } from "../testing/small-etcd.ts";
 import { Queue, type QueueItem } from "./queue.ts";
@@ -93,6 +94,41 @@ test("Queue: an item is processed even if the response to its claim is lost", as
   assert.deepEqual([worker.done, failures > 0], [["a"], true]);
   worker.stop.abort();
   await worker.end;
+});
+
+/** Stops a worker while its claim is in flight. */
+async function stopWhileClaiming(etcd: SmallEtcd, queue: Queue, onClaimed = (): void => {}) {
+  const stop = new AbortController();
+  etcd.onResponse = () => {
+    if (!etcd.keys.some((key) => key.startsWith("q/claims/"))) return;
+    etcd.onResponse = () => {};
+    stop.abort();
+    onClaimed();
+  };
+  return await queue.take({ signal: stop.signal }).next();
+}
+
+test("Queue: a claim that is in flight when its worker stops does not count as an attempt", async () => {
+  const etcd = new SmallEtcd();
+  const queue = new Queue(etcd.connect().store, "q", { maxAttempts: 1 });
+  await queue.push("a");
+  for (let i = 0; i < 5; i++) assert.equal((await stopWhileClaiming(etcd, queue)).done, true);
+  const items = queue.take();
+  assert.equal((await items.next()).value?.attempts, 1);
+  await items.return();
+});
+
+test("Queue: a worker stops promptly if the cluster freezes during its claim", async () => {
+  const etcd = new SmallEtcd();
+  const queue = new Queue(etcd.connect().store, "q");
+  await queue.push("a");
+  let isDone = false;
+  void stopWhileClaiming(etcd, queue, () => etcd.silent.add("a:1")).then(({ done }) => {
+    isDone = done === true;
+  });
+  await settled();
+  await etcd.time.advanceSettled(2 * CLEANUP_GRACE_MS + 100);
+  assert.equal(isDone, true);
 });
 
 test("Queue: take() fails if the server is unavailable from the start", async () => {
