@@ -11,7 +11,7 @@ export {
 export type { Access, Accounts, Permission } from "./accounts.ts";
 export type { AtomicView } from "./atomic-work.ts";
 export type { Cluster, MemberInfo } from "./cluster.ts";
-export { type Codec, ValueError } from "./codecs.ts";
+export { type Codec, type JsonOptions, ValueError } from "./codecs.ts";
 export type { Entry } from "./entry.ts";
 export { Etcd } from "./etcd.ts";
 export type { JsonValidator, StandardSchema } from "./json-validation.ts";

@@ -4,6 +4,7 @@ import { checkOptions, must, type Schema } from "@kvorum/base/options";
 import {
   auth,
   type Client,
+  canceledError,
   cluster,
   kv,
   lease,
@@ -132,7 +133,11 @@ function bind(client: Client, call: string, method: Method<object, object>): unk
       halfClose: () => stream.halfClose(),
       cancel: () => stream.cancel(),
       async *[Symbol.asyncIterator]() {
-        for await (const response of stream) yield jsonSafe(response);
+        for await (const response of stream) {
+          // A canceled stream still delivers the responses that it has buffered.
+          if (options.signal?.aborted) throw canceledError(true);
+          yield jsonSafe(response);
+        }
       },
     };
   };

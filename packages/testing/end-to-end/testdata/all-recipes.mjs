@@ -100,12 +100,20 @@ async function serviceRegistry() {
   await registration.close();
 }
 
+async function largeIntegers() {
+  const json = etcd.json({ bigint: true });
+  await etcd.put("ids", "[9007199254740993,9007199254740992]");
+  await json.update("ids", (ids) => ids.reverse());
+  assert.equal(await etcd.get("ids"), "[9007199254740992,9007199254740993]");
+}
+
 await Promise.all([
   ...Object.entries(recipes).map(([name, use]) =>
     use(new classes[name](etcd, name, options[name])),
   ),
   liveCopies(),
   serviceRegistry(),
+  largeIntegers(),
 ]);
 client.close();
 console.log(process.env.VALUE);

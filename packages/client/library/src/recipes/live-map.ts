@@ -39,7 +39,10 @@ export interface LiveOptions extends CallOptions {
   readonly onUnreadable?: (error: ValueError) => void;
 }
 
-type Update<Value> = Pick<LiveChange<Value>, "key" | "entry">;
+interface Update<Value> extends Pick<LiveChange<Value>, "key" | "entry"> {
+  /** The revision of the watch event. Absent if the update was found by reading the range again. */
+  readonly revision?: number;
+}
 
 const onUnreadable = aliased(must.function, "onError");
 const openSchema: Schema = {
@@ -183,8 +186,10 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
    * Yields every change made after this call, even if the loop starts later. To avoid missing a
    * change, call this method before you read the map, or right after reading it with no `await` in
    * between. A reader that falls far behind sees only the latest state of each key. The iteration
-   * finishes when the map is closed, and throws `failure` if that is set.
+   * finishes after the last change when the map is closed, and throws `failure` if that is set.
    *
+   * @param options.signal - stops the loop after the current transaction, even if more changes are
+   *   buffered.
    * @param options.onUnreadable - called for each new value that is skipped because it cannot be
    *   decoded.
    */
@@ -208,7 +213,7 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
       signal.addEventListener("abort", unsubscribe);
     }
     if (signals.some(({ aborted }) => aborted)) unsubscribe();
-    const changes = this.#read(reader, unsubscribe);
+    const changes = this.#read(reader.read(options.signal), unsubscribe);
     // A generator that has not started does not run its finally block on return().
     const finish = changes.return.bind(changes);
     changes.return = (value) => {
@@ -219,11 +224,11 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
   }
 
   async *#read(
-    reader: ChangeBuffer<LiveChange<Value>>,
+    changes: AsyncIterable<LiveChange<Value>>,
     unsubscribe: () => void,
   ): AsyncGenerator<LiveChange<Value>, void, void> {
     try {
-      yield* reader.read();
+      yield* changes;
       if (this.#failure !== null) throw this.#failure;
     } finally {
       unsubscribe();
@@ -309,7 +314,7 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
 
   #apply(updates: readonly Update<Value>[], revision: number): void {
     const errors: ValueError[] = [];
-    for (const { key, entry } of updates) {
+    for (const { key, entry, revision: eventRevision } of updates) {
       const error = entry === null ? null : decodingError(ownBytes(entry));
       if (error !== null) {
         this.#errors.set(key, error);
@@ -322,7 +327,7 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
       const previous = this.#entries.get(key) ?? null;
       if (entry !== null) this.#entries.set(key, entry);
       else if (!this.#entries.delete(key)) continue;
-      for (const reader of this.#readers) reader.add({ key, entry, previous });
+      for (const reader of this.#readers) reader.add({ key, entry, previous }, eventRevision);
     }
     this.#revision = revision;
     this.#settle(revision);
@@ -357,5 +362,5 @@ function decodingError(entry: Entry<unknown>): ValueError | null {
 function toUpdate<Value>(change: Change<Value>): Update<Value>[] {
   const entry = change.type === "put" ? change.entry : null;
   const key = keyText(change.type === "put" ? change.entry.keyBytes : change.keyBytes);
-  return key === null ? [] : [{ key, entry }];
+  return key === null ? [] : [{ key, entry, revision: change.revision }];
 }

@@ -80,16 +80,17 @@ export class LiveValue<Value = string> {
     const changes = this.#map.changes(options);
     const entry = this.#map.get(this.#key) ?? null;
     const isStale = this.#seenRevision !== null && this.#seenRevision !== (entry?.revision ?? 0);
-    return this.#values(isStale && !options.signal?.aborted ? [{ entry }] : [], changes);
+    return this.#values(isStale ? [{ entry }] : [], changes, options.signal);
   }
 
   async *#values(
     missed: readonly Pick<LiveChange<Value>, "entry">[],
     changes: AsyncGenerator<LiveChange<Value>, void, void>,
+    signal: AbortSignal | undefined,
   ): AsyncGenerator<Value | null, void, void> {
     let yieldedRevision: number | null = null;
     try {
-      for (const source of [missed, changes]) {
+      for (const source of [signal?.aborted ? [] : missed, changes]) {
         for await (const { entry } of source) {
           yieldedRevision = entry?.revision ?? 0;
           yield entry?.value ?? null;

@@ -39,6 +39,8 @@ export class SmallEtcd {
   version = "3.7.1";
   /** While non-null, watch events are queued here instead of delivered, as on a busy member. */
   heldEvents: (() => void)[] | null = null;
+  /** While non-null, new watches are rejected with this reason. */
+  watchRejection: string | null = null;
   /** Runs after a call was executed. Throw from it to simulate a lost response. */
   onResponse: (method: string) => void = () => {};
   #revision = 1;
@@ -209,6 +211,11 @@ export class SmallEtcd {
       stream.deliver(pb.encodeWatchResponse({ watchId: -1n, header }));
     }
     if (request === null) return;
+    if (this.watchRejection !== null) {
+      const rejected = { created: true, canceled: true, cancelReason: this.watchRejection };
+      stream.deliver(pb.encodeWatchResponse({ ...rejected, watchId: -1n, header }));
+      return;
+    }
     stream.deliver(pb.encodeWatchResponse({ created: true, header }));
     if (request.startRevision > 0 && request.startRevision < this.#compactRevision) {
       const compactRevision = this.#compactRevision;
