@@ -12,6 +12,23 @@ async function start(t: TestContext) {
 
 const ttl = [{ type: "ttl", ttlSeconds: 600 }];
 
+test("a heartbeat takes a valid state from its body if its URL has none", async (t) => {
+  const { api } = await start(t);
+  await api.send("PUT /services/web/a", { body: { address: "10.0.0.7:80", checks: ttl } });
+  const cases = [
+    ["", "state=warning", "warning"],
+    ["", { state: "running" }, "passing"],
+    ["", { state: "critical" }, "critical"],
+    ["state=passing", "state=critical", "passing"],
+  ] as const;
+  for (const [query, body, state] of cases) {
+    assert.equal((await api.send(`POST /services/web/a/beat?${query}`, { body })).status, 200);
+    await until(
+      async () => (await api.send("GET /services/web")).json.instances[0].state === state,
+    );
+  }
+});
+
 test("instances are registered, checked, drained and deregistered over HTTP", async (t) => {
   const { api } = await start(t);
   const body = { address: "10.0.0.7:80", tags: ["v2"], node: "n1", checks: ttl };
