@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { createServer, request, type Server } from "node:http";
-import type { AddressInfo } from "node:net";
+import type { AddressInfo, Socket } from "node:net";
 import { text } from "node:stream/consumers";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { systemClock } from "@kvorum/http2";
 import { Logger } from "@kvorum/telemetry";
 import { monitor } from "../testing/idle-monitor.ts";
@@ -91,5 +91,75 @@ test("HttpForwarding contacts only members, whichever host the request target na
       server.close();
       server.closeAllConnections();
     }
+  }
+});
+
+/**
+ * Sends one request through a proxy whose first member fails, and whose second member responds.
+ *
+ * @param fail - ends the connection after the request has arrived. If null, nothing listens.
+ */
+async function sendPastFailure(
+  t: TestContext,
+  line: string,
+  fail: ((socket: Socket) => void) | null,
+) {
+  const first = createServer(({ socket }) => fail?.(socket));
+  let retriesCount = 0;
+  const second = createServer((_, response) => response.end(`${++retriesCount}`));
+  const urls = [await listen(first), await listen(second)].map(
+    (port) => `http://127.0.0.1:${port}`,
+  );
+  const failed: string[] = [];
+  const endpoints = { available: () => urls, fail: (url: string) => failed.push(url) };
+  const forwarding = new HttpForwarding({
+    monitor,
+    endpoints: endpoints as unknown as MemberEndpoints,
+    metrics: createProxyMetrics(),
+    tls: () => noTls,
+    times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 },
+  });
+  const proxy = createServer((incoming, response) => void forwarding.handle(incoming, response));
+  t.after(() => {
+    forwarding.close();
+    for (const server of [proxy, first, second]) server.close().closeAllConnections();
+  });
+  const port = await listen(proxy);
+  if (fail === null) first.close();
+  const [method, path] = line.split(" ");
+  const status = await new Promise((resolve, reject) => {
+    request({ host: "127.0.0.1", port, method, path }, (response) => resolve(response.statusCode))
+      .on("error", reject)
+      .end();
+  });
+  assert.deepEqual(failed, [urls[0]], line);
+  return { status, retriesCount };
+}
+
+const close = (socket: Socket): void => void socket.end();
+
+test("HttpForwarding returns 502 for a write whose response is lost", async (t) => {
+  const writes = [
+    ...["POST /v2/keys/jobs", "PUT /v2/keys/a", "DELETE /api/v1/keys/a", "POST /v3/kv/txn"],
+    ...["POST /v2/keys/v3/kv/range", "POST /v3/kv/put?/v3/kv/range", "PUT /api/v1/login"],
+  ];
+  for (const line of writes)
+    assert.deepEqual(await sendPastFailure(t, line, close), { status: 502, retriesCount: 0 }, line);
+});
+
+test("HttpForwarding retries a read, login or renewal whose response is lost", async (t) => {
+  const posts = [
+    ...["/v3/kv/range", "/v3beta/watch", "/v3/maintenance/status", "/v3/auth/authenticate"],
+    ...["/v3/auth/user/list", "/v3/lease/keepalive", "/api/v1/login", "/api/v1/leases/1f/renew"],
+    "/api/v1/services/web/a/beat?state=passing",
+  ];
+  for (const line of ["GET /", "HEAD /", "OPTIONS /", ...posts.map((path) => `POST ${path}`)])
+    assert.deepEqual(await sendPastFailure(t, line, close), { status: 200, retriesCount: 1 }, line);
+});
+
+test("HttpForwarding retries a write after a refused connection or a reset", async (t) => {
+  for (const fail of [null, (socket: Socket) => void socket.resetAndDestroy()]) {
+    const outcome = await sendPastFailure(t, "POST /v2/keys/jobs", fail);
+    assert.deepEqual(outcome, { status: 200, retriesCount: 1 });
   }
 });

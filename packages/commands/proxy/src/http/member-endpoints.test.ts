@@ -70,3 +70,29 @@ test("MemberEndpoints logs why no peer returned the member list", async () => {
     endpoints.stop();
   }
 });
+
+test("MemberEndpoints orders learners after voters", async () => {
+  const members = Array.from({ length: 40 }, (_, i) => {
+    const isLearner = i % 2 === 0;
+    return {
+      isLearner,
+      peerURLs: [],
+      clientURLs: [`http://${isLearner ? "learner" : "voter"}:${i}`],
+    };
+  });
+  const endpoints = new MemberEndpoints({
+    log: Logger.create({ level: "fatal", format: "json", sinks: [], clock: systemClock }),
+    isRequestError,
+    refreshIntervalMs: 30_000,
+    failureWaitMs: 5000,
+    remember() {},
+    peerUrls: ["http://a:1"],
+    requests: { members: async () => ({ members }) },
+  });
+  await endpoints.start();
+  endpoints.stop();
+  assert.deepEqual(
+    endpoints.available().map((url) => new URL(url).hostname),
+    [...Array(20).fill("voter"), ...Array(20).fill("learner")],
+  );
+});
