@@ -34,13 +34,21 @@ export class ClientWatch {
   }
 }
 
-/** A call whose output buffer is full while the client does not read. */
-class PausableCall extends RecordedCall {
+export const OUTPUT_BUFFER_BYTES = 4096;
+
+/** A call whose output buffer is full while the client is paused, or has too many unread bytes. */
+export class PausableCall extends RecordedCall {
   isPaused = false;
+  maxUnreadBytes = Infinity;
   drain = (): void => {};
 
+  get isFull(): boolean {
+    const unreadBytes = this.messages.reduce((sum, { length }) => sum + length, 0);
+    return this.isPaused || unreadBytes > this.maxUnreadBytes;
+  }
+
   override sendJoined(head: Uint8Array, body: Uint8Array): boolean {
-    return super.sendJoined(head, body) && !this.isPaused;
+    return super.sendJoined(head, body) && !this.isFull;
   }
 
   override onDrain(callback = (): void => {}): void {
@@ -102,6 +110,7 @@ export class ResumingClient {
   /** Reads the responses that have arrived. */
   read(): void {
     if (this.#call.isPaused) return;
+    const wasFull = this.#call.isFull;
     for (const message of this.#call.messages.splice(0)) {
       const response = pb.decodeWatchResponse(message);
       if (isStaleTokenReason(response.cancelReason)) {
@@ -111,6 +120,7 @@ export class ResumingClient {
       this.#dispatch(response);
     }
     if (!this.#call.isOpen) this.reconnect();
+    else if (wasFull) this.#call.drain();
   }
 
   #dispatch(response: pb.WatchResponse): void {
@@ -131,6 +141,7 @@ export class ResumingClient {
   #open(): void {
     const { routes, metadata } = this.#server();
     this.#call = new PausableCall(WATCH, { metadata });
+    this.#call.maxUnreadBytes = OUTPUT_BUFFER_BYTES;
     this.#pending = [];
     this.#byId = new Map();
     routes.find(WATCH)!.bidiStreamHandler!(this.#call);

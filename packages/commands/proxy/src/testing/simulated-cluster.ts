@@ -61,6 +61,13 @@ export class SimulatedCluster {
     return this.#log.length;
   }
 
+  /** Whether the proxy is connected, and no message is in flight. */
+  get isIdle(): boolean {
+    return (
+      this.#channels.some(({ isOpen }) => isOpen) && this.#channels.every(({ isIdle }) => isIdle)
+    );
+  }
+
   /** Returns the metadata with a valid token of the user. */
   login(user: string): Record<string, string> {
     return this.options.hasAuth ? { token: `${user}.${this.#tokenEpoch}` } : {};
@@ -166,6 +173,10 @@ class SimulatedChannel implements Channel {
     });
   }
 
+  get isIdle(): boolean {
+    return [...this.#calls].every((call) => call.isIdle);
+  }
+
   async unary(path: string, request: Uint8Array, options: { metadata: CallMetadata }) {
     const call = this.stream(path, options);
     call.send(request);
@@ -210,6 +221,10 @@ class SimulatedCall implements ChannelStream {
     this.#call = call;
     this.#options = options;
     member.routes.find(call.path)!.bidiStreamHandler?.(call);
+  }
+
+  get isIdle(): boolean {
+    return this.isClosed || this.#requests.length + this.#call.messages.length === 0;
   }
 
   send(message: Uint8Array): void {

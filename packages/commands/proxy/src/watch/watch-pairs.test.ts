@@ -16,7 +16,11 @@ import { GrpcRoutes } from "@kvorum/http2";
 import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { Namespace } from "../grpc/namespace.ts";
 import { RenewedTokens } from "../grpc/renewed-tokens.ts";
-import { type ClientWatch, ResumingClient } from "../testing/resuming-client.ts";
+import {
+  type ClientWatch,
+  OUTPUT_BUFFER_BYTES,
+  ResumingClient,
+} from "../testing/resuming-client.ts";
 import { SimulatedCluster } from "../testing/simulated-cluster.ts";
 import { WatchHub } from "./watch-hub.ts";
 import { registerWatch } from "./watch-stream.ts";
@@ -97,6 +101,7 @@ class Scenario {
       [2, "fail over", () => cluster.failOver(Math.max(0, cluster.writesCount - random.below(8)))],
       [5, "catch up", () => cluster.catchUp()],
       [2, "restore", () => this.#restore()],
+      [3, "fill the buffers", () => this.#fillBuffers()],
       [4, "settle", () => this.#settle()],
     ];
     const steps = weighted.flatMap((step) => Array.from({ length: step[0] }, () => step));
@@ -135,11 +140,14 @@ class Scenario {
     if (this.#random.chance(1, 3)) this.#cluster.expireTokens();
   }
 
-  async #write(candidates: readonly string[] = WRITTEN_KEYS): Promise<void> {
+  async #write(
+    candidates: readonly string[] = WRITTEN_KEYS,
+    isLarge = this.#random.chance(1, 10),
+  ): Promise<void> {
     const random = this.#random;
     const keys = new Set([random.pick(candidates)]);
     if (random.chance(1, 4)) keys.add(random.pick(WRITTEN_KEYS));
-    const value = utf8ToBytes(`v${this.trace.length}`);
+    const value = utf8ToBytes(`v${this.trace.length}`.padEnd(isLarge ? OUTPUT_BUFFER_BYTES : 0));
     const success = [...keys]
       .map(utf8ToBytes)
       .map((key) =>
@@ -154,6 +162,30 @@ class Scenario {
     if (revision <= 1) return;
     await this.#cluster.compact(revision);
     this.#compacted = Math.max(this.#compacted, revision);
+  }
+
+  /**
+   * Writes a large value after a compaction. A watcher that has caught up needs no compacted
+   * revision, so it must survive even if another watcher on its stream fills the output buffer.
+   */
+  async #fillBuffers(): Promise<void> {
+    await this.#settle();
+    // An upstream watch that is still being re-created may need a compacted revision.
+    for (let n = 0, idleCount = 0; n < MAX_SETTLING_TICKS && idleCount < 4; n++) {
+      await this.#tick();
+      idleCount = this.#cluster.isIdle ? idleCount + 1 : 0;
+    }
+    const current = this.#pairs.filter((pair) => !hasEnded(pair));
+    const other = pb.encodePutRequest({ key: utf8ToBytes("other") });
+    for (let n = 0; n < 5; n++) await this.#cluster.write("/etcdserverpb.KV/Put", other);
+    await this.#compact();
+    await this.#write(
+      this.#watched.map(([key]) => key),
+      true,
+    );
+    await this.#settle();
+    for (const { name, proxied } of current)
+      assert.ok(proxied.cancellation === null, `${name} had caught up, but was canceled`);
   }
 
   /**
@@ -291,7 +323,7 @@ class Scenario {
       // A member omits a previous version that has been compacted.
       const previous =
         proxied.request.prevKv && modRevision <= this.#compacted ? null : event.prevKv;
-      return `${modRevision} ${event.type} ${bytesToUtf8(key)}=${bytesToUtf8(value)} ${previous?.modRevision}`;
+      return `${modRevision} ${event.type} ${bytesToUtf8(key)}=${bytesToUtf8(value).trimEnd()}/${value.length} ${previous?.modRevision}`;
     };
     const [got, wanted] = [actual.map(format).join(), expected.map(format).join()];
     assert.ok(got === wanted, `${name} got [${got}] instead of [${wanted}]`);

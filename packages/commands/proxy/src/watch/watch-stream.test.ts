@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GrpcRoutes } from "@kvorum/http2";
 import { type Init, etcdserverpb as pb } from "@kvorum/proto";
-import { RecordedCall } from "@kvorum/testkit/memory-member";
 import { RenewedTokens } from "../grpc/renewed-tokens.ts";
 import { FRAGMENT_BYTES } from "../limits.ts";
+import { PausableCall } from "../testing/resuming-client.ts";
 import { WATCH } from "../testing/simulated-cluster.ts";
 import { EventView } from "./event-view.ts";
 import type { HubWatcher, WatchHub } from "./watch-hub.ts";
@@ -15,22 +15,26 @@ const at = (revision: number) => ({ ...pb.createResponseHeader(), revision });
 /** Opens a client's stream on a hub whose part the test plays. */
 function openStream() {
   const watchers: HubWatcher[] = [];
+  const joined = new Set<HubWatcher>();
   const hub = {
+    joined,
     progressRequestsCount: 0,
     add(watcher: HubWatcher) {
       watchers.push(watcher);
+      joined.add(watcher);
       watcher.created(at(5));
-      return () => {};
+      return () => joined.delete(watcher);
     },
     requestProgress: () => hub.progressRequestsCount++,
   };
   const routes = new GrpcRoutes();
   registerWatch(routes, hub as unknown as WatchHub, new RenewedTokens());
-  const call = new RecordedCall(WATCH);
+  const call = new PausableCall(WATCH);
   routes.find(WATCH)!.bidiStreamHandler!(call);
   const take = () => call.messages.splice(0).map((message) => pb.decodeWatchResponse(message));
   return {
     hub,
+    call,
     take,
     progressReports: () =>
       take().flatMap(({ header, created, events }) =>
@@ -122,4 +126,23 @@ test("a watcher is canceled before the response to a progress request that waite
     stream.take().map(({ watchId }) => watchId),
     [1n, -1n],
   );
+});
+
+test("a full stream sends nothing, and only a watcher with an event leaves, to resume at that event", () => {
+  const stream = openStream();
+  const [busy, late] = [stream.watch({ startRevision: 6 }), stream.watch({ startRevision: 6 })];
+  const quiet = stream.watch({ startRevision: 6, progressNotify: true });
+  stream.call.isPaused = true;
+  busy.events(viewOf(6, 1));
+  stream.take();
+  late.events(viewOf(20, 1));
+  quiet.progress(at(20), true);
+  assert.deepEqual(stream.take(), []);
+  assert.deepEqual(
+    [busy, late, quiet].map((one) => stream.hub.joined.has(one)),
+    [true, false, true],
+  );
+  stream.call.isPaused = false;
+  stream.call.drain();
+  assert.deepEqual([stream.hub.joined.has(late), late.nextRevision], [true, 20]);
 });
