@@ -47,3 +47,20 @@ jobs:
         with:
           go-version-file: packages/testing/testkit/peers/go-etcd/go.mod
       - run: bash .ci/run ${{ matrix.part }}
+
+  platform:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-latest, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      # This runs first, so that npm start has to install and build.
+      - name: npm start
+        run: node scripts/platform/npm-start.mjs
+      - run: npm run test:platform
