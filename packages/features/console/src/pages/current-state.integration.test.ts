@@ -167,6 +167,14 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     await says(page, "This immediately affects ann.");
     await says(page, /Read and write/i);
     await close(page);
+    await rpc("auth/role/grant", {
+      name: "team",
+      perm: { permType: "READWRITE", key: btoa("k"), range_end: btoa("l") },
+    });
+    await choose(page, "team", "Add permission");
+    await page.getByLabel("Prefix", { exact: true }).fill("k");
+    await says(page, "The role keeps its current access");
+    await close(page);
     await button(page, "Enable authentication").click();
     await says(page, "This sets the password of the user");
     await close(page);
@@ -203,6 +211,15 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     await range
       .getByRole("button", { name: `Copy restore command for revision ${revision}` })
       .waitFor();
+
+    // A new chain causes a listing long before the periodic one.
+    const listing = page.waitForRequest("**/api/v1/backups");
+    await page.route("**/api/v1/backups/status", async (route) => {
+      const body = await (await route.fetch()).text();
+      await route.fulfill({ body: body.replaceAll(chain, "another-chain") });
+    });
+    await listing;
+    await page.unrouteAll({ behavior: "ignoreErrors" });
   });
 
   test("the member dialogs follow the cluster, and explain a rejected removal", async (t) => {

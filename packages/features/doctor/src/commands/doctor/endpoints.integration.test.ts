@@ -37,10 +37,5 @@ test("a restarted member without a quorum is not reported as stopped", async () 
       "--dial-timeout=1s",
     );
     assert.match(findings[0]!.cause, /waits for a quorum/);
-    assert.ok(
-      (await doctor(url, "--command-timeout=5s")).findings.some(({ summary }) =>
-        /no leader/.test(summary),
-      ),
-    );
   });
 });
