@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { eventually, newDirectory, run, startMember } from "./support.mjs";
@@ -44,5 +45,19 @@ test("a snapshot is saved and restored, and the offline commands accept the resu
   await run("kvorum", "repair", dataDir);
   await run("etcdutl", "hand-back", dataDir, `--output-dir=${directory}/go`);
   member.dataDir = `${directory}/go`;
+  assert.equal(await (await member.start()).count(), 50);
+});
+
+test("kvorum repair rebuilds a member that has lost its WAL", async (t) => {
+  // Under Wine, a killed member leaves a file of 1.5 times the quota, which the repair would search.
+  const member = await startMember(t, "--quota-backend-bytes=16777216");
+  await member.fill(50);
+  // A snapshot commits the store.
+  await run("etcdctl", member.endpoint, "snapshot", "save", `${newDirectory()}/snapshot.db`);
+  await member.kill();
+  rmSync(`${member.dataDir}/member/wal`, { recursive: true });
+  const out = `${newDirectory()}/repaired`;
+  await run("kvorum", "repair", `--data-dir=${member.dataDir}`, "--apply", `--out=${out}`);
+  member.dataDir = out;
   assert.equal(await (await member.start()).count(), 50);
 });

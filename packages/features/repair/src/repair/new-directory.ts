@@ -66,6 +66,11 @@ export async function writeRepaired<Result>(
   }
   const { fileSystem } = files;
   const draft = format.isSnapshot ? `${out}.${randomUUID()}.tmp` : join(out, RESTORED_PART);
+  /** Closes the store afterwards, because Windows cannot rename a directory with an open file. */
+  function inspectDraft(): Result {
+    using converted = new StoppedFiles(draft, "");
+    return inspect(new ReadableRecords(converted.store!));
+  }
   let directory: DataDirectory | undefined;
   try {
     directory = openDataDirectory({ fileSystem, path: draft });
@@ -73,8 +78,7 @@ export async function writeRepaired<Result>(
     await source.write(directory.snapDirectory);
     await convertDirectory(directory, intent, entries());
     session.signal.throwIfAborted();
-    using converted = new StoppedFiles(draft, "");
-    const result = inspect(new ReadableRecords(converted.store!));
+    const result = inspectDraft();
     // LMDB creates its file with the permissions that the umask allows.
     chmodSync(join(directory.snapDirectory, LMDB_FILE), 0o600);
     directory.release();
