@@ -55,6 +55,8 @@ process.on("exit", () => rmSync(project, { recursive: true, force: true, maxRetr
 console.error(`kvorum: installing the package in ${project}`);
 // This module imports the build tools, which may have just been installed.
 const { packNpm } = await import("../release/npm-package.mjs");
+// Otherwise, the date of the man pages would need Git.
+process.env.SOURCE_DATE_EPOCH ??= "1";
 const tarball = packNpm({ folder: project, work: project });
 writeFileSync(join(project, "package.json"), '{ "private": true }\n');
 const npmFlags = ["--prefer-offline", "--no-audit", "--no-fund", ...(emulation?.npmFlags ?? [])];
