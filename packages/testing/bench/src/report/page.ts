@@ -76,7 +76,6 @@ export function generateFiles(
   const page = fillRegions(PAGE, read(PAGE), {
     run: describeRun(results),
     ...Object.fromEntries(summaries),
-    members: membersTable(rows),
     cores: coresEstimate(rows),
   });
   const versions = `Measured at commit ${results.commit} on Node.js ${results.node}, with Go etcd ${results.etcd}.`;
@@ -143,6 +142,14 @@ A figure without a range was measured once. A ratio above 1 means that Kvorum is
 [benchmark package](../../packages/testing/bench/README.md) describes each case.
 
 ${renderTable(results.rows, SERVERS)}
+
+## Cluster size
+
+Puts and linearizable reads go to the leader, without TLS, after a warm-up. Throughput and CPU time are for 1,000
+concurrent requests, and latency is one client's median. All members share one host, so throughput falls faster with
+the cluster's size than it would on separate hosts.
+
+${membersTable(results.rows)}
 `;
 }
 
