@@ -9,7 +9,11 @@ test("a deletion is rejected if its body has a safeguard, and accepts other bodi
   const { api, etcd } = await startWithApi(t);
   const safeguards = [
     ...["dry_run=true", '{"dryrun":true}', "unchanged-since=1", "If-Match=1", "ifNoneMatch=*"],
-    ...["prevValue=x", "prevIndex=1", "cas=0"],
+    ...["prevValue=x", "prevIndex=1", "cas=0", "dry_run=True", "dry_run=0&prevValue=no"],
+  ];
+  const harmless = [
+    ...["null", "ping", '{"note":"cas"}', '{"dry_run":false,"prefix":"app/"}'],
+    ...["dry_run=False", '{"dry_run":0}', "dry-run=no"],
   ];
   for (const target of ["/keys/app/a", "/range?prefix=app/", "/leases/ID"]) {
     const create = async (): Promise<string> => {
@@ -22,7 +26,7 @@ test("a deletion is rejected if its body has a safeguard, and accepts other bodi
       const { status } = await api.send(line, withBody(body));
       assert.deepEqual([status, await etcd.get("app/a")], [400, "old"], `${line} ${body}`);
     }
-    for (const body of ["null", "ping", '{"note":"cas"}', '{"dry_run":false,"prefix":"app/"}']) {
+    for (const body of harmless) {
       const { status } = await api.send(await create(), withBody(body));
       assert.deepEqual([status, await etcd.get("app/a")], [200, null], `${line} ${body}`);
     }
