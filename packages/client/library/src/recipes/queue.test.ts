@@ -118,6 +118,21 @@ test("Queue: a claim that is in flight when its worker stops does not count as a
   await items.return();
 });
 
+test("Queue: an undone claim keeps the item's earlier attempts and its last error", async () => {
+  const etcd = new SmallEtcd();
+  const queue = new Queue(etcd.connect().store, "q");
+  await queue.push("a");
+  for await (const item of queue.take()) {
+    await item.nack({ error: "failed", delaySeconds: 0 });
+    break;
+  }
+  await stopWhileClaiming(etcd, queue);
+  const items = queue.take();
+  const { value } = await items.next();
+  assert.deepEqual([value?.attempts, value?.lastError], [2, "failed"]);
+  await items.return();
+});
+
 test("Queue: a worker stops promptly if the cluster freezes during its claim", async () => {
   const etcd = new SmallEtcd();
   const queue = new Queue(etcd.connect().store, "q");
