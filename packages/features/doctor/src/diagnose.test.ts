@@ -375,6 +375,8 @@ test("metrics alone do not show that a cluster with a leader is healthy", () => 
   assert.deepEqual(summaries(member("m1", "any error"), member("m2", null)), []);
   // A learner serves status requests, but no alarms.
   assert.deepEqual(summaries(member("m1", null)), []);
+  // It also rejects the login of a job that passes --user.
+  assert.deepEqual(summaries(member("m1", "etcdserver: rpc not supported for learner")), []);
 });
 
 test("without a quorum, a member that times out may be waiting, and none can be replaced", () => {
