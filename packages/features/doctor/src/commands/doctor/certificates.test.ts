@@ -44,12 +44,17 @@ test("an old CA is examined only while it verifies a certificate in use", () => 
   const renewed = pki.root({ keys: old.keys, hours: [-1, 2400] });
   const next = pki.root({ hours: [-1, 4800] });
   const intermediate = pki.intermediate(old, { hours: [-1, 4800] });
+  const crossSigned = pki.intermediate(next, { keys: intermediate.keys, hours: [-1, 4800] });
+  const expiring = pki.intermediate(next, { keys: intermediate.keys, hours: [-1, 48] });
   for (const [chain, cas, expectedDays] of [
     [[pki.leaf(old)], [old, next], [2]],
     [[pki.leaf(old), old], [next, old], [2]],
     [[pki.leaf(intermediate), intermediate], [old, next], [2]],
     [[pki.leaf(old)], [old, renewed, next], [100]],
     [[pki.leaf(next)], [old, next], []],
+    [[pki.leaf(intermediate), intermediate, crossSigned], [old, next], []],
+    [[pki.leaf(crossSigned), crossSigned], [expiring, next], []],
+    [[pki.leaf(expiring)], [expiring, next], [2]],
     [[pki.leaf(old)], [old], []],
     [[old], [old, next], []],
   ] as const) {
