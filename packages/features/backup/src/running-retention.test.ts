@@ -1,4 +1,4 @@
-/** Retention while the destination is full, and while `backup verify` reads the archive. */
+/** Retention while the destination is full, and while `backup verify` or `backup list` reads the archive. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { ModelCluster } from "./testing/simulation/cluster.ts";
 import { loadModel } from "./testing/simulation/model-state.ts";
 import { Reader } from "./testing/simulation/reader.ts";
 import { SETTINGS } from "./testing/simulation/scenario.ts";
-import { verifyListed } from "./verify/verify-listed.ts";
+import { checkListed, verifyListed } from "./verify/verify-listed.ts";
 import { stateOf } from "./writer/status.ts";
 
 /** Runs a cluster with steady writes for a minute. */
@@ -34,12 +34,13 @@ async function start(retentionMs: number) {
   await world.run(60_000);
   const status = () => members.find(({ backups }) => backups?.isWriter)!.backups!.status();
   const { archive } = new Reader(cluster);
-  /** Lists the archive now, and returns a function that verifies the first chain of that listing. */
+  /** Lists the archive now, and returns functions that verify the first chain of that listing. */
   const list = async () => {
     const chains = await archive.chains();
     const context = { archive, load: loadModel, workDirectory: "" };
     const verify = () => verifyListed(context, chains[0]!, chains, () => world.nowMs);
-    return { chain: chains[0]!, verify };
+    const check = () => checkListed(context, chains[0]!, chains, () => world.nowMs);
+    return { chain: chains[0]!, verify, check };
   };
   return { world, cluster, store, destination, status, list };
 }
@@ -69,15 +70,20 @@ test("a retention that fails during an outage is logged, and does not outlast it
 
 test("objects that expire during a verification are not damage", async () => {
   const { world, store, list } = await start(20_000);
-  const { chain, verify } = await list();
+  const { chain, verify, check } = await list();
   await world.run(20_000);
   assert.ok(!store.objects.has(chain.segments[0]!.name));
   assert.deepEqual((await verify())!.problems, []);
+  assert.deepEqual((await check())!.damage, []);
 
   const lost = [...store.objects.keys()].filter((name) => name.endsWith(".seg")).at(-3)!;
   store.lose(lost);
   assert.deepEqual(
     (await verify())!.problems.map(({ object }) => object),
+    [lost],
+  );
+  assert.deepEqual(
+    (await check())!.damage.map(({ object }) => object),
     [lost],
   );
 });

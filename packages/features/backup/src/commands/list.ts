@@ -1,5 +1,6 @@
 import {
   type Archive,
+  type Chain,
   type ChainSummary,
   hasArchive,
   isUsable,
@@ -11,7 +12,7 @@ import { formatSize } from "@kvorum/base";
 import { count } from "@kvorum/command-kit";
 import { adminMethod, type Block, defineRun, type Session } from "@kvorum/feature-kit/command";
 import { CHECKED_LIST_BYTES, CHECKED_LIST_SEGMENTS } from "../limits.ts";
-import { withCheckedObjects } from "../verify/verify.ts";
+import { checkListed } from "../verify/verify-listed.ts";
 import { ADMIN_CALLS } from "../writer/status.ts";
 import { callMember, withoutDefaultTimeout } from "./member-call.ts";
 
@@ -44,10 +45,14 @@ async function list(session: Session, archive: Archive) {
     chains.flatMap(({ segments }) => segments).length <= CHECKED_LIST_SEGMENTS;
   const checksums = flags.isChanged("checksums") ? flags.bool("checksums") : isSmall;
   const context = { archive, onProgress: progressOf(session) };
-  for (const [i, chain] of checksums ? chains.entries() : []) {
-    chains[i] = await withCheckedObjects(context, chain, { nowMs: terminal.wallMs(), chains });
+  const remaining: Chain[] = [];
+  for (const chain of chains) {
+    const checked = checksums
+      ? await checkListed(context, chain, chains, () => terminal.wallMs())
+      : chain;
+    if (checked !== null) remaining.push(checked);
   }
-  return { chains: await summarize(archive, chains, terminal.wallMs()), checksums };
+  return { chains: await summarize(archive, remaining, terminal.wallMs()), checksums };
 }
 
 function blocksOf(chain: ChainSummary): Block[] {

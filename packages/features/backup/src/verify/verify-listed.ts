@@ -1,34 +1,71 @@
 /** Verifies a chain while a member may be applying retention to the archive. */
 
 import {
+  type Archive,
   type Chain,
+  type Damage,
   expiredIndex,
   ObjectError,
   orObjectError,
   type ReplayContext,
 } from "@kvorum/archive";
-import { type Verification, verifyChain } from "./verify.ts";
+import {
+  type CheckOptions,
+  type ReadContext,
+  type Verification,
+  verifyChain,
+  withCheckedObjects,
+} from "./verify.ts";
 
 /**
- * If old objects of the chain have been removed since the listing, verifies it once more with a new
- * listing. Returns null if the whole chain has expired and been removed.
+ * Runs `verifyChain`. Returns null if the whole chain has expired and been removed.
  *
  * @param chains - the listing that contains `chain`.
  */
-export async function verifyListed(
+export function verifyListed(
   context: ReplayContext,
   chain: Chain,
   chains: readonly Chain[],
   wallMs: () => number,
 ): Promise<Verification | null> {
-  const result = await orObjectError(verifyChain(context, chain, { nowMs: wallMs(), chains }));
-  const damage = result instanceof ObjectError ? [result.damage] : result.problems;
+  return withRelisting(context.archive, chain, chains, wallMs, {
+    run: (current, options) => verifyChain(context, current, options),
+    damageOf: ({ problems }) => problems,
+  });
+}
+
+/** Like `verifyListed`, but runs `withCheckedObjects`. */
+export function checkListed(
+  context: ReadContext,
+  chain: Chain,
+  chains: readonly Chain[],
+  wallMs: () => number,
+): Promise<Chain | null> {
+  return withRelisting(context.archive, chain, chains, wallMs, {
+    run: (current, options) => withCheckedObjects(context, current, options),
+    damageOf: ({ damage }) => damage,
+  });
+}
+
+/** If old objects have been removed since the listing, runs `check` once more with a new listing. */
+async function withRelisting<Result>(
+  archive: Archive,
+  chain: Chain,
+  chains: readonly Chain[],
+  wallMs: () => number,
+  check: {
+    run(chain: Chain, options: CheckOptions): Promise<Result>;
+    damageOf(result: Result): readonly Damage[];
+  },
+): Promise<Result | null> {
+  const result = await orObjectError(check.run(chain, { nowMs: wallMs(), chains }));
+  const damage = result instanceof ObjectError ? [result.damage] : check.damageOf(result);
   if (damage.some(({ isMissing }) => isMissing)) {
-    const relisted = await context.archive.chains();
+    const relisted = await archive.chains();
     const current = relisted.find(({ name }) => name === chain.name);
     if (current === undefined && hasExpired(chain, relisted, wallMs())) return null;
     if (current !== undefined && lacksOldObjects(current, chain))
-      return verifyChain(context, current, { nowMs: wallMs(), chains: relisted });
+      return check.run(current, { nowMs: wallMs(), chains: relisted });
   }
   if (result instanceof ObjectError) throw result;
   return result;

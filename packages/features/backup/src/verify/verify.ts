@@ -30,7 +30,7 @@ import {
 } from "@kvorum/archive";
 
 type Position = Pick<Point, "index" | "revision">;
-type ReadContext = Pick<ReplayContext, "archive" | "onProgress">;
+export type ReadContext = Pick<ReplayContext, "archive" | "onProgress">;
 
 export interface Problem extends Damage {
   /** The newest restorable state that precedes the object, or null if there is none. */
@@ -51,7 +51,7 @@ export function describeProblem({ message, lastRestorable: point }: Problem): st
     : `${message}; the last restorable point before it is ${describePoint(point)}`;
 }
 
-interface CheckOptions {
+export interface CheckOptions {
   readonly nowMs: number;
   /** All chains of the archive, whose writers may have removed expired objects from this one. */
   readonly chains?: readonly Chain[];
