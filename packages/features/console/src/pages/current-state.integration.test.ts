@@ -104,6 +104,25 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     assert.equal(await queued(), 1);
   });
 
+  test("a lock's TTL is requested only while the lock is in the viewport", async (t) => {
+    const leases: string[] = [];
+    for (let i = 10; i < 40; i++) {
+      const lease = await grant();
+      leases.push(lease);
+      await put(`many/${i}/${lease.replace(/^0+/, "")}`, "", lease);
+    }
+    const page = await fixture.open(t, "leases?tab=locks");
+    t.after(() => Promise.all(leases.map((lease) => fixture.api("DELETE", `leases/${lease}`))));
+    const requested = new Set<string>();
+    page.on("request", (request) => requested.add(request.url().split("/").at(-1)!));
+    for (let i = 0; i < 2; i++)
+      await page.waitForRequest((request) => request.url().endsWith(leases[0]!));
+    assert.ok(!requested.has(leases.at(-1)!));
+    const last = page.locator(".leases-queue", { hasText: "many/39" });
+    await last.scrollIntoViewIfNeeded();
+    await last.getByText(/of 1 h left$/).waitFor();
+  });
+
   test("Revoke lists the keys that the lease has now", async (t) => {
     const lease = await grant();
     await grant();
