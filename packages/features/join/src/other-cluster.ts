@@ -11,7 +11,9 @@ import type { Flags } from "./flags.ts";
  */
 export async function reportOtherCluster(host: ExtensionHost<Flags>): Promise<void> {
   const { config, flags, log, replica, stopping } = host;
-  if (replica.members().length > 1) return;
+  // The bootstrap member is meant to start alone. The log must not advise discarding its data because of a
+  // stray member in a shared `--join` list.
+  if (replica.members().length > 1 || flags["join-bootstrap-member"] === config.name) return;
   const check = async ({ text: url }: { text: string }): Promise<void> => {
     try {
       using api = new ClusterApi(flags);
