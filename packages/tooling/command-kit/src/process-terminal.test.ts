@@ -36,3 +36,13 @@ test("ENOSPC on stdout fails the command, but ENOSPC on stderr is ignored", {
     closeSync(full);
   }
 });
+
+test("on Windows, the arguments are not read from /proc", () => {
+  const script = `
+    import { processArguments } from ${JSON.stringify(module)};
+    Object.defineProperty(process, "platform", { value: "win32" });
+    process.argv = ["node", "script", "\\ufffd"];
+    console.log(processArguments().join());`;
+  const { stdout } = spawnSync(process.execPath, ["--input-type=module", "--eval", script]);
+  assert.equal(String(stdout), "\ufffd\n");
+});

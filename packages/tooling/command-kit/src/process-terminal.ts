@@ -66,6 +66,8 @@ function readChunk(length: number): Uint8Array {
 export function processArguments(): string[] {
   const decoded = process.argv.slice(2);
   if (!decoded.some((argument) => argument.includes("\ufffd"))) return decoded;
+  // On Windows, any user can create \proc.
+  if (process.platform === "win32") return decoded;
   let raw: Uint8Array;
   try {
     raw = readFileSync("/proc/self/cmdline");
