@@ -151,7 +151,7 @@ for (const [addon, ...words] of [
 ] as const) {
   test(`${words.join(" ")} prints one line if ${addon} cannot be loaded`, (t) => {
     const { status, stderr } = runWithBrokenAddon(t, addon, words);
-    const line = `^${words[0]}: needs Linux with glibc 2\\.34 or later, or macOS \\(cannot load .+\\)\\n$`;
+    const line = `^${words[0]}: needs Linux with glibc 2\\.34 or later, macOS or Windows \\(cannot load .+\\)\\n$`;
     assert.match(stderr, new RegExp(line));
     assert.equal(status, 1);
   });
