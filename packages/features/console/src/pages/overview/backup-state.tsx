@@ -25,7 +25,7 @@ function PolledState() {
 function Figure({ title, tone, hint }: Summary) {
   const value = (
     <a
-      class={`overview-health tone-${tone}`}
+      class={`overview-backups tone-${tone}`}
       href={href("backups")}
       aria-label={`Backups: ${title}`}
     >
