@@ -66,7 +66,7 @@ export type UploadResult =
   /** `full` may be a snapshot of the same index that was already there. */
   | { readonly kind: "stored"; readonly full: Manifest }
   /** The snapshot's name is taken by damaged objects, or else by unreadable or incomplete ones. */
-  | { readonly kind: "damaged" | "blocked"; readonly reason: string };
+  | { readonly kind: "damaged" | "blocked"; readonly reason: string; readonly damage?: Damage };
 
 export const OPERATIONS = [
   "segment",

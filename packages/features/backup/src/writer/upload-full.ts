@@ -66,6 +66,7 @@ async function findExisting(
   const unusable = ({ damage, message }: ObjectError): UploadResult => ({
     kind: damage.isUnreadable ? "blocked" : "damaged",
     reason: message,
+    damage,
   });
   if (full instanceof ObjectError) return unusable(full);
   const error = await orObjectError(archive.checkFull(full));
