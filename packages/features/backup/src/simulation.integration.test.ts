@@ -63,3 +63,9 @@ for (const seed of [1064631066, 349968357, 1732967373]) {
 
 test("a hole is filled although a listing omits a file of the new chain's first snapshot", () =>
   simulateBackups(new FaultWorld(1232569615)));
+
+test("a snapshot that mixes the files of two members is not offered", () =>
+  simulateBackups(new FaultWorld(1679599254)));
+
+test("a hole is found before an idle chain that started with two wrong clocks", () =>
+  simulateBackups(new FaultWorld(328113525)));
