@@ -273,3 +273,23 @@ test("the loss of the only snapshot is noticed if it precedes the first search f
   await write(60);
   await checks.checkLatest("repair", cluster.lastIndex - 4, "");
 });
+
+test("a new chain replaces a corrupt snapshot even if its damage mark is rejected", async () => {
+  const { store, chain, names, restart, takeFull } = await start();
+  const connect = store.connect.bind(store);
+  store.connect = (process) => {
+    const destination = connect(process);
+    return {
+      ...destination,
+      create: (name, source) =>
+        name.endsWith(".damaged")
+          ? Promise.reject(new Error("access denied"))
+          : destination.create(name, source),
+    };
+  };
+  await restart(() => {});
+  await takeFull();
+  store.corrupt(names(".db.gz").at(-1)!);
+  await takeFull();
+  assert.ok(!names(".json").at(-1)!.startsWith(chain));
+});

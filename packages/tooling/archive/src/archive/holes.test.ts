@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SketchedArchive } from "../testing/sketched-archive.ts";
+import { isUsable, type UsableChain } from "./chains.ts";
+import { holesOf } from "./holes.ts";
+
+/**
+ * Returns an idle chain with the indexes 50 to 89, and the chains of a second cluster with the same
+ * ID. That cluster starts at index 5, before the idle chain's heartbeat.
+ */
+async function twoHistories(write: (second: SketchedArchive) => void): Promise<UsableChain[]> {
+  const idle = new SketchedArchive();
+  idle.index = 50;
+  idle.startChain();
+  idle.segment(39, 1);
+  const { revision, timeMs, archiveClockMs } = idle;
+  const second = Object.assign(new SketchedArchive(), {
+    index: 5,
+    revision,
+    timeMs,
+    archiveClockMs,
+  });
+  second.startChain();
+  write(second);
+  idle.heartbeat(1);
+  for (const [name, bytes] of second.destination.objects) idle.destination.objects.set(name, bytes);
+  return (await idle.archive.chains()).filter(isUsable);
+}
+
+const holesIn = (chains: readonly UsableChain[]) =>
+  holesOf(chains, () => false).map(({ lastIndex, next }) => [lastIndex + 1, next.index - 1]);
+
+test("a heartbeat does not join a chain to a history that reaches further", async () => {
+  const chains = await twoHistories((second) => {
+    second.write(200, 0.1);
+    second.startChain();
+  });
+  assert.deepEqual(holesIn(chains), [[6, 204]]);
+});
+
+test("a heartbeat does not join a chain to a cluster that lacks its data", async () => {
+  const [idle, second] = await twoHistories(() => {});
+  const first = { ...second!.fulls[0], chainsAhead: [idle!.name] };
+  const chainStart = { ...first.chainStart, timeMs: 0 };
+  assert.deepEqual(holesIn([idle!, { ...second!, fulls: [{ ...first, chainStart }] }]), []);
+});
