@@ -222,12 +222,25 @@ export class DifferenceRun implements StepEnvironment {
       await this.settle();
       await delay(this.#caughtUpAtMs - performance.now());
     }
+    if (step.kind === "call" && step.name === "Maintenance/HashKV") await this.#awaitCompaction();
     const raw = await Promise.all(this.#sides.map((side) => side.client.call(path, request)));
     const a = decodeReply(step, raw[0]!);
     const b = decodeReply(step, raw[1]!);
     this.#compareReplies(step, a, b, raw);
     if (a.status !== 0) this.statistics.errorReplies++;
     if (step.kind === "call") this.#learn(step, a);
+  }
+
+  /**
+   * If no key exists, Go etcd's hash includes the records that a compaction has yet to remove. A
+   * repeated physical compaction fails, but only after the pending one has finished.
+   */
+  async #awaitCompaction(): Promise<void> {
+    if (this.compactRevision <= 0) return;
+    const { path } = etcdMethod("KV/Compact");
+    const request = { revision: this.compactRevision, physical: true };
+    for (const { server, client } of this.#sides)
+      if (!server.isKvorum) await client.call(path, etcdserverpb.encodeCompactionRequest(request));
   }
 
   #compareReplies(step: Step, a: Reply, b: Reply, raw: readonly RawReply[]): void {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { IS_DRILL, testSeeds } from "@kvorum/base/testing";
-import { etcd37Server, kvorumServer, referenceServer } from "@kvorum/testkit";
+import { etcd37Server, isOldEtcd, kvorumServer, referenceServer } from "@kvorum/testkit";
 import { compareServers } from "./compare-servers.ts";
 
 /** Seed 700001 creates a watch that is invalid in two ways. */
@@ -32,5 +32,23 @@ for (const [program, server] of [
         assert.ok(statistics.errorReplies > 100 && statistics.events > 300);
       });
     }
+  });
+}
+
+if (process.env["KVORUM_SEEDS"] === undefined) {
+  test("the hash of an empty store matches that of etcd during a slow compaction", {
+    skip: referenceServer() === null && "not on PATH: etcd",
+  }, async () => {
+    // With etcd 3.4, step 629 of this seed requests the hash after a compaction and a deletion of all keys.
+    const server = referenceServer()!;
+    const statistics = await compareServers({
+      servers: [server, kvorumServer()!],
+      flags: [isOldEtcd(server) ? ["--experimental-compaction-batch-limit=1"] : [], []],
+      seed: 1961101869,
+      steps: 629,
+      watchStreams: 3,
+      shrinkAttempts: 0,
+    });
+    assert.equal(statistics.steps, 629);
   });
 }
