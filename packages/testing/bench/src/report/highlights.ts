@@ -44,7 +44,6 @@ export const readmeHighlights: readonly Highlight[] = [
     DEVICE_BYTES,
   ),
   one("1,000 TLS clients of three members", "reads", READS.case, "throughput"),
-  one("1,000 TLS clients of three members", "puts of 256 B", PUTS.case, "throughput"),
   one("100 TLS clients of three members", "puts of 3 KB", MEDIUM_PUTS.case, "throughput"),
   one("The leader is killed", "time to the next write", "failover", "next acknowledged write"),
   one(
@@ -52,6 +51,12 @@ export const readmeHighlights: readonly Highlight[] = [
     "failed calls",
     "stalled disk on the leader",
     "failed calls",
+  ),
+  one(
+    "A follower has missed 100,000 writes",
+    "time to catch up",
+    "cluster catch-up by snapshot",
+    "catch-up",
   ),
 ];
 
