@@ -54,9 +54,12 @@ export class PeerReleaseFile {
   /**
    * Like `write`, but syncs in the background, because a slow disk must not stall Raft. A power
    * failure before the sync can leave the file unreadable.
+   *
+   * If an open file cannot be replaced, this is the same as `write`. A background sync keeps the
+   * file open, so the next update would be lost.
    */
   update(releases: ReadonlyMap<bigint, PeerRelease>): void {
-    this.#replace(releases, false);
+    this.#replace(releases, !this.#dependencies.fileSystem.rules.canMoveOpenFiles);
   }
 
   #replace(releases: ReadonlyMap<bigint, PeerRelease>, blocks: boolean): void {

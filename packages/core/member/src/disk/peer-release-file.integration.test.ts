@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { WindowsFileSystem } from "@kvorum/storage/testing";
+import { recordLog } from "../testing/fakes.ts";
+import { PeerReleaseFile } from "./peer-release-file.ts";
+
+const options = { skip: WindowsFileSystem.skip };
+
+test("consecutive updates are all saved under Windows' file rules", options, (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "kvorum-peer-releases-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  mkdirSync(join(directory, "member"));
+  const { log: logger, lines } = recordLog();
+  const file = new PeerReleaseFile(directory, { fileSystem: new WindowsFileSystem(), logger });
+  const releases = new Map();
+  for (const id of [1n, 2n]) {
+    file.update(releases.set(id, { server: "3.6.17", isKvorum: false, appliesV2: false }));
+  }
+  assert.deepEqual(file.read(), releases);
+  assert.deepEqual(lines, []);
+});
