@@ -11,7 +11,9 @@ test("a plan names every loss, and discards no intact source", async (t) => {
   const seeds = testSeeds(IS_DRILL ? "25" : "6");
   // A stale last page ends before the compacted revision, and a store ends within its first page.
   // A stale first page lacks records before the compacted revision.
-  if (process.env["KVORUM_SEEDS"] === undefined) seeds.push(1471258677, 707863988, 2090242429);
+  // A stale directory of buckets leads to old keys, and to a reused page with the newest applied index.
+  if (process.env["KVORUM_SEEDS"] === undefined)
+    seeds.push(1471258677, 707863988, 2090242429, 220927171);
   const failures: string[] = [];
   let losslessCount = 0;
   for (const seed of seeds) {

@@ -36,7 +36,7 @@ import {
   TREE_BYTES,
 } from "./lmdb-format.ts";
 import { ReadWindow } from "./read-window.ts";
-import { findStaleRoots } from "./stale-roots.ts";
+import { findStaleDirectory, findStaleRoots } from "./stale-roots.ts";
 import { bucketSeeds, checkedKey } from "./stored-value.ts";
 
 /**
@@ -149,7 +149,8 @@ class Verifier {
       const visit: Tree["visit"] = (_key, list, at) => this.#markFree(list, at);
       const freeList = newTree("the free list", { visit, hasIntegerKeys: true });
       yield* this.#walkTree(page.subarray(FREE_LIST_OFFSET), offset, freeList);
-      const [stale] = findStaleRoots(this.#file, this.#meta);
+      const stale =
+        findStaleRoots(this.#file, this.#meta)[0] ?? findStaleDirectory(this.#file, this.#meta);
       if (stale !== undefined) {
         const what = `page ${stale.page} is outdated, so the disk has lost a write`;
         throw this.#corrupt(what, stale.page * this.#meta.pageBytes);

@@ -10,6 +10,7 @@ import { NodeFileSystem } from "../node-file-system.ts";
 import { uint64Bytes } from "./buckets.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
 import { checkLmdbFile } from "./lmdb-file.ts";
+import { DIRECTORY_OFFSET } from "./lmdb-format.ts";
 
 const PAGE_BYTES = 4096;
 
@@ -67,3 +68,19 @@ for (const endsWithoutEntry of [false, true]) {
     assert.throws(check, /is outdated, so the disk has lost a write/);
   });
 }
+
+test("a directory that is older than its roots is detected without the previous commit", async (t) => {
+  const { path, files } = await commits(t, false);
+  const file = Buffer.from(files[19]!);
+  const idAt = (offset: number) => file.readUInt32LE(offset + 152);
+  const [newest, other] = idAt(0) > idAt(PAGE_BYTES) ? [0, PAGE_BYTES] : [PAGE_BYTES, 0];
+  files[15]!.copy(file, other, other, other + PAGE_BYTES);
+  const check = () => {
+    writeFileSync(path, file);
+    checkLmdbFile(new NodeFileSystem(), path, "branches");
+  };
+  check();
+  const directory = file.readUInt32LE(newest + DIRECTORY_OFFSET + 40);
+  file.writeUInt32LE(idAt(newest) - 3, directory * PAGE_BYTES + 8);
+  assert.throws(check, new RegExp(`page ${directory} is outdated`));
+});

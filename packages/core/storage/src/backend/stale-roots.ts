@@ -63,6 +63,18 @@ export function findStaleRoots(file: ReadableFile, commit: LmdbMeta): StaleRoot[
   return isOlder ? [{ bucket: "meta", page: meta.page }] : [];
 }
 
+/**
+ * Returns the directory of buckets if it is older than a root that it lists. A commit that writes a root
+ * also writes the directory, so that directory is stale, and the root's page has been reused. Unlike
+ * `findStaleRoots`, this needs no previous commit.
+ */
+export function findStaleDirectory(file: ReadableFile, commit: LmdbMeta): StaleRoot | undefined {
+  const { roots, transactionId } = readDirectory(file, commit.page);
+  const isStale = [...roots.values()].some((root) => root.transactionId > transactionId);
+  const page = readUint64(commit.page, DIRECTORY_OFFSET + 40);
+  return isStale ? { bucket: null, page } : undefined;
+}
+
 /** The directory of buckets fits in one page. A corrupt page yields no roots. */
 function readDirectory(file: ReadableFile, meta: Uint8Array) {
   const pageBytes = meta.length;
