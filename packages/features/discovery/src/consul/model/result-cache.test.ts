@@ -47,13 +47,23 @@ test("a client without an index, or with one from before the result, gets the in
   for (const clientIndex of [0, 5]) assert.equal(await read(30, clientIndex), 10);
 });
 
-test("a change of permissions advances the index beyond that of a client that was woken", async () => {
+/** Returns the index after a change of permissions at revision 30, for a client that last sent `clientIndex`. */
+async function indexAfterGrant(clientIndex: number) {
   const cache = new ResultCache();
-  const read = async (revision: number, tag: string, body: string, clientIndex: number) => {
+  const read = async (revision: number, tag: string, body: string, sent: number) => {
     const result = await cache.get("key", { revision, tag }, async () => ({ body }));
-    return indexForClient(result, revision, clientIndex);
+    return indexForClient(result, revision, sent);
   };
   await read(10, "a", "[]", 0);
-  assert.equal(await read(30, "b", "[]", 20), 30);
-  assert.equal(await read(30, "c", "[1]", 30), 31);
+  await read(30, "b", "[]", clientIndex);
+  return read(30, "c", "[1]", 0);
+}
+
+test("a change of permissions advances the index beyond that of a client that was woken", async () => {
+  assert.equal(await indexAfterGrant(20), 31, "woken by this member");
+  assert.equal(await indexAfterGrant(30), 31, "woken by another member");
+});
+
+test("a change of permissions takes the current revision if no client holds it", async () => {
+  for (const clientIndex of [0, 10, 40]) assert.equal(await indexAfterGrant(clientIndex), 30);
 });
