@@ -77,6 +77,11 @@ export class DerValue {
     return this.#cursor < this.#end;
   }
 
+  /** The tag of the next nested value, even if that value is truncated. */
+  get nextTag(): number | undefined {
+    return this.hasNext ? this.#bytes[this.#cursor] : undefined;
+  }
+
   /** Reads the next nested value, whatever its tag. */
   next(): DerValue {
     const value = new DerValue(this.#bytes, this.#cursor, this.#end);
@@ -86,7 +91,7 @@ export class DerValue {
 
   /** Reads the next nested value if it has this tag. */
   optional(tag: number): DerValue | null {
-    return this.hasNext && this.#bytes[this.#cursor] === tag ? this.next() : null;
+    return this.nextTag === tag ? this.next() : null;
   }
 
   /** Reads the next nested value, which must have this tag. */

@@ -175,7 +175,7 @@ test("a truncated first list applies once its entries are complete, or it is kno
   const extensions = encodeDer(0xa0, encodeDer(0x30));
   for (const serials of [[], ["01", "03"]]) {
     const der = listOf(serials.map((serial) => entry(serial, false)));
-    const shortest = der.indexOf(extensions) + (serials.length === 0 ? extensions.length : 0);
+    const shortest = der.indexOf(extensions) + (serials.length === 0 ? 1 : 0);
     const second = String(pem(listBy("team", "02"))).replace("a comment\n", "");
     for (let length = 0; length < der.length; length++) {
       const text = String(pem(der.subarray(0, length))).replace(/-----END.*/, "");
