@@ -13,7 +13,8 @@ test("a deletion is rejected if its body has a safeguard, and accepts other bodi
   ];
   const harmless = [
     ...["null", "ping", '{"note":"cas"}', '{"dry_run":false,"prefix":"app/"}'],
-    ...["dry_run=False", '{"dry_run":0}', "dry-run=no"],
+    ...["dry_run=False", '{"dry_run":0}', "dry-run=no", "dry_run=n", "dry_run=f"],
+    ...["dry_run=None&if_match=None", "cas=False", '{"prevIndex":0}'],
   ];
   for (const target of ["/keys/app/a", "/range?prefix=app/", "/leases/ID"]) {
     const create = async (): Promise<string> => {
