@@ -42,5 +42,10 @@ test("a heartbeat does not join a chain to a cluster that lacks its data", async
   const [idle, second] = await twoHistories(() => {});
   const first = { ...second!.fulls[0], chainsAhead: [idle!.name] };
   const chainStart = { ...first.chainStart, timeMs: 0 };
-  assert.deepEqual(holesIn([idle!, { ...second!, fulls: [{ ...first, chainStart }] }]), []);
+  const end = { ...second!.end, revision: idle!.end.revision - 1 };
+  assert.deepEqual(holesIn([idle!, { ...second!, end, fulls: [{ ...first, chainStart }] }]), []);
+});
+
+test("a heartbeat does not join a chain to a copy that was restored from its newest state", async () => {
+  assert.deepEqual(holesIn(await twoHistories(() => {})), []);
 });
