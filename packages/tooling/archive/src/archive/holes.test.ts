@@ -49,3 +49,9 @@ test("a heartbeat does not join a chain to a cluster that lacks its data", async
 test("a heartbeat does not join a chain to a copy that was restored from its newest state", async () => {
   assert.deepEqual(holesIn(await twoHistories(() => {})), []);
 });
+
+test("a heartbeat joins a chain to one with a lower index and a lower revision", async () => {
+  const [idle, second] = await twoHistories(() => {});
+  const end = { ...second!.end, revision: idle!.end.revision - 1 };
+  assert.deepEqual(holesIn([idle!, { ...second!, end }]), [[6, 49]]);
+});
