@@ -10,6 +10,7 @@ test("a deletion is rejected if its body has a safeguard, and accepts other bodi
   const safeguards = [
     ...["dry_run=true", '{"dryrun":true}', "unchanged-since=1", "If-Match=1", "ifNoneMatch=*"],
     ...["prevValue=x", "prevIndex=1", "cas=0", "dry_run=True", "dry_run=0&prevValue=no"],
+    ...["prevValue=False", '{"prev_value":"none"}'],
   ];
   const harmless = [
     ...["null", "ping", '{"note":"cas"}', '{"dry_run":false,"prefix":"app/"}'],
