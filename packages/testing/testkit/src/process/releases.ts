@@ -15,7 +15,7 @@ export interface Release {
   readonly commit: string;
 }
 
-export const LAST_RELEASE: Release = { version: "0.12.0", commit: "d7d70f38" };
+export const LAST_RELEASE: Release = { version: "0.13.0", commit: "b4620df7" };
 
 /** Oldest first. After a release, move the value of LAST_RELEASE here and replace it. */
 export const RELEASES: readonly Release[] = [
@@ -31,6 +31,7 @@ export const RELEASES: readonly Release[] = [
   { version: "0.9.0", commit: "65279bb6" },
   { version: "0.10.0", commit: "502e84fb" },
   { version: "0.11.0", commit: "af930780" },
+  { version: "0.12.0", commit: "d7d70f38" },
   LAST_RELEASE,
 ];
 
