@@ -4,7 +4,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { freePorts, until } from "@kvorum/base/testing";
 import type { etcdserverpb } from "@kvorum/proto";
 import { type ClusterMember, type ServerCommand, withCluster } from "@kvorum/testkit";
@@ -32,8 +31,6 @@ test(
       const owner = new DataOwner(member);
       await cluster.agreement();
       await owner.put("last", "acknowledged");
-      await sleep(200);
-      // After these calls, the member has run its due timers even on a busy host.
       const before = await owner.state();
       await Promise.all([member.kill(), other.kill()]);
       other.isRemoved = true;
@@ -87,7 +84,6 @@ async function forceNewCluster(program: ServerCommand): Promise<void> {
     assert.deepEqual(after, { ...before, members: own });
     await owner.put("alone", "it goes on");
     await member.kill();
-    member.flags = [];
     member.launch();
     await member.serving();
     await owner.put("alone", "after a restart");
@@ -98,5 +94,20 @@ async function forceNewCluster(program: ServerCommand): Promise<void> {
       "Cluster/MemberList",
     );
     assert.deepEqual(members.map(({ ID }) => ID).sort(), [member.id, joined.id].sort());
+
+    await member.kill();
+    member.launch();
+    await assert.rejects(member.serving());
+    assert.match(member.output, /previous startup also had --force-new-cluster/);
+    member.flags = [];
+    member.launch();
+    await member.serving();
+    await owner.put("together", "without the flag");
+    await Promise.all([member.kill(), joined.kill()]);
+    joined.isRemoved = true;
+    member.flags = ["--force-new-cluster"];
+    member.launch();
+    await member.serving();
+    await owner.put("alone", "after a second recovery");
   });
 }

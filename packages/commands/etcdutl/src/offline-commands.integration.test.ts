@@ -22,7 +22,8 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { CapturedTerminal } from "@kvorum/command-kit/testing";
 import { type SampleStore, sampleStore } from "@kvorum/offline/testing";
-import { NodeFileSystem } from "@kvorum/storage";
+import { etcdserverpb, raftpb } from "@kvorum/proto";
+import { dataLayout, NodeFileSystem, tryLockForWriting, Wal } from "@kvorum/storage";
 import { run } from "./run.ts";
 
 let root: string;
@@ -455,4 +456,58 @@ test("migrate --force logs the same messages as etcd", async () => {
   const { stderr } = await etcdutl("migrate", ...data, "--target-version", "3.8", "--force");
   assert.match(stderr, /\tinfo\t.*\tnormal migrate failed, trying with force\t/);
   assert.match(stderr, /\twarn\t.*\tforcefully set storage version\t\{"storage-version": "3\.8"\}/);
+});
+
+test("a member's database is rejected while its WAL has later writes", async () => {
+  const dataDirectory = fresh();
+  cpSync(sample.dataDirectory, dataDirectory, { recursive: true });
+  const fileSystem = new NodeFileSystem();
+  const layout = dataLayout(dataDirectory);
+  const append = (
+    Term: number,
+    request: Parameters<typeof etcdserverpb.encodeInternalRaftRequest>[0],
+  ) => {
+    const snapshot = { index: 0, term: 0 };
+    const { wal } = Wal.open({ directory: layout.walDirectory, fileSystem, snapshot });
+    const Data = etcdserverpb.encodeInternalRaftRequest({ header: { ID: 7n }, ...request });
+    const entry = { Type: raftpb.EntryType.EntryNormal, Term, Index: 9, Data };
+    wal.append({ entries: [entry], hardState: null });
+    wal.sync();
+    wal.close();
+  };
+  const restore = (path: string) => [
+    "snapshot",
+    "restore",
+    path,
+    "--skip-hash-check",
+    "--data-dir",
+    fresh(),
+  ];
+  const inspections = [
+    ["snapshot", "status", layout.lmdbFile],
+    ["hashkv", layout.lmdbFile],
+  ];
+
+  append(3, { put: { key: Buffer.from("late") } });
+  for (const words of [restore(layout.bboltFile), ...inspections])
+    assert.match(
+      await rejection(1, ...words),
+      /lacks 1 write from the member's WAL.*kvorum recover/,
+    );
+  await printed("hashkv", layout.lmdbFile, "--rev=2");
+  const copy = fresh();
+  copyFileSync(layout.lmdbFile, copy);
+  await printed(...restore(copy));
+
+  const running = tryLockForWriting(fileSystem, layout)!;
+  assert.match(await rejection(1, ...restore(layout.lmdbFile)), /is running.*snapshot save/);
+  for (const words of inspections) await printed(...words);
+  running.close();
+
+  // A new leader replaces the write with an entry that changes no data.
+  append(4, { authenticate: { name: "root" } });
+  await printed(...restore(layout.lmdbFile));
+
+  rmSync(layout.walDirectory, { recursive: true });
+  assert.match((await etcdutl(...restore(layout.lmdbFile))).stderr, /found no WAL/);
 });

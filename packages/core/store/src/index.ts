@@ -103,6 +103,7 @@ export type { KeyBrowser, RevisionPosition } from "./mvcc/key-browser.ts";
 export type { StoredHash } from "./mvcc/kv-hash.ts";
 export { NO_VALUE, type SizeObserver } from "./mvcc/mvcc-store.ts";
 export { type IndexSource, loadKeyIndex, type StoredIndex } from "./mvcc/restore.ts";
+export { hasRestoreMark, writeRestoreMark } from "./mvcc/restore-mark.ts";
 export { writeRevisionBump } from "./mvcc/revision-bump.ts";
 export { scrubRecords } from "./mvcc/scrub.ts";
 export type { ReadSizes } from "./read-limits.ts";

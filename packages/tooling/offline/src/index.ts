@@ -35,6 +35,7 @@ export type { ExaminedStore, RunWork } from "./stopped/examined-store.ts";
 export { type GoDatabase, verifyGoDatabase } from "./stopped/go-database.ts";
 export type { GoFault, GoFindings } from "./stopped/go-examination.ts";
 export type { KnownMembers } from "./stopped/known-members.ts";
+export { ownerOfDatabase } from "./stopped/later-writes.ts";
 export {
   canChangeKeys,
   digestOf,

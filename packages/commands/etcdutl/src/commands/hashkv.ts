@@ -8,6 +8,7 @@ import {
 } from "@kvorum/command-kit";
 import { loadState, runToEnd, wrapExpectedError } from "@kvorum/offline";
 import { RequestError } from "@kvorum/proto";
+import { requireCurrent } from "./current-database.ts";
 import { openBackup } from "./open-backup.ts";
 import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";
@@ -24,6 +25,8 @@ export async function run(call: CommandCall): Promise<number> {
     timeoutNs: flags.int("timeout"),
   });
   try {
+    // Later writes do not change the hash at a given revision.
+    if (flags.counter("rev") === 0) requireCurrent(call, file.database, "inspect");
     const hash = runToEnd(loadState(file.database).hashKv(flags.counter("rev")));
     terminal.writeOut(render(format, hashRendering(hash)));
     return ExitCode.Success;

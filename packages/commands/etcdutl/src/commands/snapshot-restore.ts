@@ -16,6 +16,7 @@ import {
   verifySnapshotChecksum,
   wrapExpectedError,
 } from "@kvorum/offline";
+import { requireCurrent } from "./current-database.ts";
 import { databaseArgument, openToRead } from "./open-file.ts";
 
 /** `snapshot restore <file>` */
@@ -68,6 +69,7 @@ export async function run(call: CommandCall): Promise<number> {
       for (const _slice of file.database.check()) {
         // No need to yield: nothing else runs on this thread.
       }
+      requireCurrent(call, file.database, "restore");
       progress.begin(`restoring ${path}`, file.database.sizeInUseBytes);
       await restore(file.database, {
         ...target,

@@ -11,6 +11,7 @@ import {
 } from "@kvorum/command-kit";
 import { type DatabaseFile, lastRevision, loadState, wrapExpectedError } from "@kvorum/offline";
 import { fastCrc32c } from "@kvorum/storage";
+import { requireCurrent } from "./current-database.ts";
 import { openBackup } from "./open-backup.ts";
 import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";
@@ -40,6 +41,7 @@ export async function run(call: CommandCall): Promise<number> {
     const { database } = file;
     progress.begin(`checking ${path}`, 2 * database.sizeBytes);
     checkIntegrity(database);
+    requireCurrent(call, database, "inspect");
     const status = statusOf(database, progress);
     progress.end();
     call.terminal.writeOut(render(format, statusRendering(status)));

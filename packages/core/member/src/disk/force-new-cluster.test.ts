@@ -41,7 +41,7 @@ test("forceNewCluster() changes nothing in a single-member cluster", () => {
   const forced = forceNewCluster(input({}));
   assert.deepEqual(forced.appended, []);
   assert.deepEqual(forced.removedIds, []);
-  assert.equal(forced.droppedCount, 0);
+  assert.equal(forced.uncommittedCount, 0);
   assert.deepEqual(forced.hardState, { term: 4, vote: 9n, commit: 12 });
 });
 
@@ -56,7 +56,7 @@ test("forceNewCluster() removes all other voters and learners, in ascending ID o
   );
 });
 
-test("forceNewCluster() applies only committed configuration changes", () => {
+test("forceNewCluster() removes the members of unapplied changes, committed or not", () => {
   const forced = forceNewCluster(
     input({
       confState: { voters: [OWN, 2n], learners: [] },
@@ -66,30 +66,47 @@ test("forceNewCluster() applies only committed configuration changes", () => {
         change(12, ConfChangeRemoveNode, 2n),
         change(13, ConfChangeAddLearnerNode, 6n),
         change(14, ConfChangeUpdateNode, 77n),
-        change(15, ConfChangeRemoveNode, 8n),
+        change(15, ConfChangeAddNode, 9n),
       ],
+      consistentIndex: 10,
     }),
   );
-  assert.deepEqual(changesOf(forced.appended), ["15@4 remove 6", "16@4 remove 8"]);
-  assert.equal(forced.droppedCount, 1);
+  assert.deepEqual(changesOf(forced.appended), ["16@4 remove 6", "17@4 remove 8", "18@4 remove 9"]);
 });
 
-test("forceNewCluster() keeps entries that the store applied beyond the recorded commit index", () => {
-  const entries = [normal(11), normal(12), normal(13), normal(14)];
-  const hardState = { term: 4, vote: 0n, commit: 11 };
-  const forced = forceNewCluster(input({ hardState, entries, consistentIndex: 13 }));
-  assert.equal(forced.hardState.commit, 13);
-  assert.equal(forced.entries.length, 3);
-  assert.equal(forced.droppedCount, 1);
+test("forceNewCluster() does not count a member whose addition the store has rejected", () => {
+  const entries = [change(11, ConfChangeAddNode, 8n), normal(12)];
+  assert.deepEqual(forceNewCluster(input({ entries })).removedIds, []);
 });
 
-test("forceNewCluster() replaces uncommitted entries with the entries that it appends", () => {
+test("forceNewCluster() commits the entries beyond the recorded commit index", () => {
   const entries = [normal(11), normal(12), normal(13), normal(14)];
   const forced = forceNewCluster(
     input({ entries, confState: { voters: [OWN, 2n], learners: [] } }),
   );
-  assert.deepEqual(changesOf(forced.appended), ["13@4 remove 2"]);
-  assert.equal(forced.droppedCount, 2);
+  assert.deepEqual(forced.entries.slice(0, 4), entries);
+  assert.deepEqual(changesOf(forced.appended), ["15@4 remove 2"]);
+  assert.deepEqual([forced.hardState.commit, forced.uncommittedCount], [15, 2]);
+});
+
+test("forceNewCluster() empties an uncommitted removal of the local member, and keeps later writes", () => {
+  const write = { ...normal(14), Data: Uint8Array.of(1) };
+  const entries = [normal(11), normal(12), change(13, ConfChangeRemoveNode, OWN), write];
+  const forced = forceNewCluster(
+    input({ entries, confState: { voters: [OWN, 2n], learners: [] } }),
+  );
+  assert.deepEqual(forced.appended.slice(0, 2), [normal(13), write]);
+  assert.deepEqual(changesOf(forced.appended.slice(2)), ["15@4 remove 2"]);
+  assert.deepEqual(forced.entries.slice(2), forced.appended);
+});
+
+test("forceNewCluster() completes a run that a crash interrupted after any entry", () => {
+  const start = input({ confState: { voters: [OWN, 2n, 3n], learners: [] } });
+  const whole = forceNewCluster(start);
+  for (let count = start.entries.length; count <= whole.entries.length; count++) {
+    const again = forceNewCluster({ ...start, entries: whole.entries.slice(0, count) });
+    assert.deepEqual([again.entries, again.hardState], [whole.entries, whole.hardState]);
+  }
 });
 
 test("forceNewCluster() first adds the local member if it is not in the configuration", () => {

@@ -1,8 +1,9 @@
 /**
- * --force-new-cluster: the member continues alone with the committed entries in its log. It appends
- * entries that remove all other members and marks them committed without a quorum. Only an operator
- * may request this, because entries that only the other members had are lost. The member and
- * cluster IDs are kept, and the removed members can never rejoin. docs/spec/apply.md 9.1.
+ * --force-new-cluster: the member continues alone with every entry in its log, because the lost leader
+ * may have acknowledged entries that this member does not know to be committed. It appends entries
+ * that remove all other members, and marks the log committed without a quorum. Only an operator may
+ * request this, because entries that only the other members had are lost. The member and cluster IDs
+ * are kept, and the removed members can never rejoin. docs/spec/apply.md 9.1.
  */
 
 import { raftpb } from "@kvorum/proto";
@@ -11,9 +12,7 @@ import { encodeConfChangeContext } from "@kvorum/store";
 /** The log as read from disk, beginning after the snapshot that it starts from. */
 export interface ForcedInput {
   readonly memberId: bigint;
-  /**
-   * The configuration of the snapshot that the log starts from, or null if `snapshotIndex` is 0.
-   */
+  /** The configuration at `consistentIndex`, or null if no entry has been applied. */
   readonly confState: Pick<raftpb.ConfState, "voters" | "learners"> | null;
   readonly snapshotIndex: number;
   /** Null if no hard state was ever persisted. */
@@ -27,12 +26,12 @@ export interface ForcedInput {
 export interface ForcedLog {
   /** The new hard state, in which all of `entries` are committed. */
   readonly hardState: raftpb.HardState;
-  /** The retained entries, followed by the new ones. */
+  /** The whole log, including the new entries. */
   readonly entries: readonly raftpb.Entry[];
   /** The entries to write to the log. They replace any existing entries at their indices. */
   readonly appended: readonly raftpb.Entry[];
-  /** Number of uncommitted entries discarded from the end of the log. */
-  readonly droppedCount: number;
+  /** The number of entries that were not known to be committed. */
+  readonly uncommittedCount: number;
   readonly removedIds: readonly bigint[];
 }
 
@@ -47,8 +46,18 @@ export function forceNewCluster(input: ForcedInput): ForcedLog {
   const before = input.hardState ?? raftpb.createHardState();
   const lastIndex = snapshotIndex + input.entries.length;
   const commit = Math.min(Math.max(before.commit, consistentIndex, snapshotIndex), lastIndex);
-  const kept = input.entries.slice(0, commit - snapshotIndex);
-  const { ids, learners } = idsOf(input, kept);
+  // Other membership changes stay, because the appended entries undo them. Replacing an entry rewrites
+  // all later ones, which a power failure could then lose.
+  const removesSelf = ({ Index, Type, Data }: raftpb.Entry): boolean => {
+    if (Index <= commit || Type !== raftpb.EntryType.EntryConfChange || Data === null) return false;
+    const { type, nodeId } = raftpb.decodeConfChange(Data);
+    return type === ConfChangeRemoveNode && nodeId === memberId;
+  };
+  const kept = input.entries.map((entry) =>
+    removesSelf(entry) ? { ...entry, Type: raftpb.EntryType.EntryNormal, Data: null } : entry,
+  );
+  const firstReplaced = input.entries.findIndex(removesSelf);
+  const { ids, learners } = configurationOf({ ...input, entries: kept });
   const term = Math.max(before.term, kept[kept.length - 1]?.Term ?? 0, 1);
   const changes: raftpb.ConfChange[] = [];
   if (!ids.includes(memberId) || learners.has(memberId)) {
@@ -63,29 +72,31 @@ export function forceNewCluster(input: ForcedInput): ForcedLog {
   for (const nodeId of removedIds) {
     changes.push({ id: 0n, type: ConfChangeRemoveNode, nodeId, context: null });
   }
-  const appended = changes.map((change, i) => ({
+  const added = changes.map((change, i) => ({
     Type: raftpb.EntryType.EntryConfChange,
     Term: term,
-    Index: commit + 1 + i,
+    Index: lastIndex + 1 + i,
     Data: raftpb.encodeConfChange(change),
   }));
   return {
-    hardState: { ...before, term, commit: commit + appended.length },
-    entries: [...kept, ...appended],
-    appended,
-    droppedCount: input.entries.length - kept.length,
+    hardState: { ...before, term, commit: lastIndex + added.length },
+    entries: [...kept, ...added],
+    appended: firstReplaced < 0 ? added : [...kept.slice(firstReplaced), ...added],
+    uncommittedCount: lastIndex - commit,
     removedIds,
   };
 }
 
-/** Returns the IDs of all voters and learners in the configuration, in ascending order. */
-function idsOf(
-  input: ForcedInput,
-  entries: readonly raftpb.Entry[],
-): { ids: readonly bigint[]; learners: ReadonlySet<bigint> } {
+/** Returns the IDs of all voters and learners at the end of the log, in ascending order. */
+export function configurationOf(input: ForcedInput): {
+  readonly ids: readonly bigint[];
+  readonly learners: ReadonlySet<bigint>;
+} {
   const learners = new Set(input.confState?.learners ?? []);
   const ids = new Set([...(input.confState?.voters ?? []), ...learners]);
-  for (const entry of entries) {
+  for (const entry of input.entries) {
+    // The store may have rejected an applied change.
+    if (input.confState !== null && entry.Index <= input.consistentIndex) continue;
     if (entry.Type !== raftpb.EntryType.EntryConfChange || entry.Data === null) continue;
     const { type, nodeId } = raftpb.decodeConfChange(entry.Data);
     if (type === ConfChangeRemoveNode) ids.delete(nodeId);
@@ -114,8 +125,8 @@ export interface ForcedLogWriter {
 }
 
 /**
- * Writes and syncs the new entries. A crash before the sync leaves only uncommitted entries, and
- * the next startup with --force-new-cluster starts over.
+ * Writes and syncs the new entries. After a crash before the sync, the next startup with
+ * --force-new-cluster appends those that are missing.
  */
 export function writeForcedLog(wal: ForcedLogWriter, forced: ForcedLog): void {
   wal.append({ entries: forced.appended, hardState: forced.hardState });

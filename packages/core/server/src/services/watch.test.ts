@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
-import { etcdserverpb as pb } from "@kvorum/proto";
-import { RequestField } from "@kvorum/store";
+import { FakeTime } from "@kvorum/base/testing";
+import { etcdserverpb as pb, RequestError } from "@kvorum/proto";
+import { RequestField, writeRestoreMark } from "@kvorum/store";
 import { GatewayPeer } from "../auth/gateway-peer.ts";
 import {
   type CallRecord,
@@ -92,4 +93,40 @@ test("only the first request of a stream is redirected as a new watch", (t) => {
   for (const key of [Uint8Array.of(1), Uint8Array.of(2)])
     call.deliver(pb.encodeWatchRequest({ createRequest: { key } }));
   assert.deepEqual([mock.callCount(), call.messages.length], [1, 2]);
+});
+
+/** The compact revision of each cancellation. */
+const compactions = ({ messages }: CallRecord): number[] =>
+  messages
+    .map((message) => pb.decodeWatchResponse(message))
+    .filter(({ canceled }) => canceled)
+    .map(({ compactRevision }) => compactRevision);
+
+test("a watch beyond the next revision is canceled as compacted only in a restored store", async () => {
+  const member = new ServedMemberAlone();
+  const waiting = await watch(member, "a", { startRevision: 3 });
+  writeRestoreMark(member.store.backend);
+  const next = await watch(member, "a", { startRevision: 2 });
+  const lost = await watch(member, "a", { startRevision: 3 });
+  put(member, "a");
+  put(member, "a");
+  assert.deepEqual([waiting, next, lost].map(compactions), [[], [], [2]]);
+  assert.deepEqual(received(waiting), [[3, 3]]);
+  assert.equal(lost.messages.length, 2);
+});
+
+test("a restored member cancels a future watch only after a successful read index", async () => {
+  const time = new FakeTime();
+  const member = new ServedMemberAlone({ timers: time });
+  writeRestoreMark(member.store.backend);
+  const reads: ((error: RequestError | null) => void)[] = [];
+  member.afterReadIndex = (callback) => void reads.push(callback);
+  const lagging = await watch(member, "a", { startRevision: 3 });
+  const lost = await watch(member, "a", { startRevision: 9 });
+  for (const read of reads.splice(0)) read(new RequestError("NoLeader"));
+  assert.deepEqual([lagging, lost].map(compactions), [[], []]);
+  time.advance(100);
+  put(member, "a");
+  for (const read of reads.splice(0)) read(null);
+  assert.deepEqual([lagging, lost].map(compactions), [[], [3]]);
 });

@@ -39,6 +39,7 @@ import type { LeaderMonitor } from "./leader-monitor.ts";
 import { WATCH_PERMISSION_GRACE_MS } from "./limits.ts";
 import { InnerCall } from "./local-calls.ts";
 import type { LongLivedStreams } from "./long-lived-streams.ts";
+import { cancelIfRevisionLost } from "./lost-revision.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failStream, gateError, resumableStreamGate } from "./unary.ts";
 import { WatchPermission } from "./watch-permission.ts";
@@ -442,6 +443,20 @@ class WatchStream {
     this.respond({ watchId: id, created: true });
     if (request.startRevision !== 0) this.#member.wakeCatchUp();
     if (request.progressNotify && this.#progressTimer === null) this.#armProgress();
+    if (request.startRevision > revision + 1)
+      this.#checkFutureStart(id, state, request.startRevision);
+  }
+
+  #checkFutureStart(id: bigint, state: StreamWatcher, startRevision: number): void {
+    cancelIfRevisionLost(this.#member, this.#options.timers, {
+      startRevision,
+      isActive: () => this.#watchers.get(id) === state && state.watcher !== null,
+      cancel: (compactRevision) => {
+        const watcher = state.watcher!;
+        this.#member.store.watchHub.cancel(watcher);
+        state.compacted(watcher, compactRevision);
+      },
+    });
   }
 
   #cancel(id: bigint): void {

@@ -6,11 +6,17 @@
 
 import { bytesToUtf8, type Crc32c, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
 import { type Backend, ETCD_BUCKETS } from "../backend-port.ts";
+import { RESTORE_MARK } from "./restore-mark.ts";
 import { scanInSlices } from "./sliced-scan.ts";
 
 const EVERYTHING = { start: EMPTY_BYTES, end: null };
 
-const LOCAL_META: ReadonlySet<string> = new Set(["consistent_index", "term", "storageVersion"]);
+const LOCAL_META: ReadonlySet<string> = new Set([
+  "consistent_index",
+  "term",
+  "storageVersion",
+  RESTORE_MARK,
+]);
 
 /**
  * Hashes the database incrementally. A write made between slices is included in the hash only if

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { unreferencedTimers } from "@kvorum/http2";
 import { LockedLog, NodeFileSystem } from "@kvorum/storage";
+import { hasRestoreMark } from "@kvorum/store";
 import { openDatabaseFile } from "../database/database-file.ts";
 import { type SampleStore, sampleStore } from "../testing/sample-store.ts";
 import { newCluster } from "./new-cluster.ts";
@@ -94,4 +95,14 @@ test("restore() rejects a bump that would make the revision inexact", async () =
     /cannot be raised by/,
   );
   assert.ok(!existsSync(join(dataDirectory, "member")));
+});
+
+test("restore() marks the store as restored", async () => {
+  const fileSystem = new NodeFileSystem();
+  const dataDirectory = join(root, "marked");
+  await restoreTo(fileSystem, { dataDirectory, walDirectory: join(root, "marked-log") });
+  const path = join(dataDirectory, "member/snap/db");
+  const database = openDatabaseFile(path, { fileSystem, timers: unreferencedTimers });
+  assert.equal(hasRestoreMark(database.view), true);
+  await database.close();
 });

@@ -36,6 +36,7 @@ import {
   type KeyspaceImage,
   Members,
   writeKeyspaceImage,
+  writeRestoreMark,
   writeRevisionBump,
 } from "@kvorum/store";
 import { counted } from "../database/counted-view.ts";
@@ -133,6 +134,7 @@ export async function restore(database: RestoreSource, options: RestoreOptions):
     fileSystem.makeDirectory(snapDirectory);
     const edited = new EditedView(database.view, { sizeBytes: database.sizeBytes });
     changeMembership(edited, options);
+    writeRestoreMark(edited);
     if (database.omitsAlarms) clearBucket(edited, "alarm");
     if (options.bumpRevision > 0) bumpRevision(edited, options);
     if (options.release !== null) {
