@@ -22,7 +22,7 @@ export interface Maintenance {
    * Opens the store as a stream in bbolt format, which the caller must close. Aborting the signal or
    * stopping the member closes the stream.
    */
-  exportDatabase(signal?: AbortSignal): Promise<StreamedDatabase>;
+  exportDatabase(signal?: AbortSignal, withV2?: boolean): Promise<StreamedDatabase>;
   /**
    * Defragments while serving requests. On failure, rejects with a RequestError and keeps the old
    * file.
@@ -71,14 +71,14 @@ export class StateMaintenance implements Maintenance {
     return timedJob(disk.store.hashKvForPeer(revision), metrics.hashRevDuration, clock);
   }
 
-  async exportDatabase(unwanted?: AbortSignal): Promise<StreamedDatabase> {
+  async exportDatabase(unwanted?: AbortSignal, withV2 = false): Promise<StreamedDatabase> {
     const { disk, files, environment } = this.#options;
     const closed = startTimer(environment.metrics.backendSnapshotDuration, environment.clock);
     const database = await files.run(async (stopping) => {
       const { timers, logger } = environment;
       const { signal, part } = joinSignals(stopping, unwanted ?? stopping);
       try {
-        return onClose(await streamDatabase(disk, { timers, logger, signal }), part);
+        return onClose(await streamDatabase(disk, { timers, logger, signal }, withV2), part);
       } catch (error) {
         part();
         throw error;

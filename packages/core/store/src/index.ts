@@ -95,6 +95,7 @@ export {
   encodeSnapshotTree,
   type MembershipState,
   type SnapshotTree,
+  UNUSED_ACCOUNTS,
 } from "./membership/snapshot-tree.ts";
 export { FINISHED_COMPACT_REVISION, SCHEDULED_COMPACT_REVISION } from "./mvcc/compactor.ts";
 export { isCheckpointRecord } from "./mvcc/index-checkpoint.ts";

@@ -14,7 +14,7 @@ import { type Session, withSession } from "../session.ts";
 import { SnapshotFile } from "../snapshot-file.ts";
 
 const V2_DATA_WARNING =
-  "Warning: the cluster has v2 keys or accounts, which a snapshot does not contain. To back them up, " +
+  "Warning: the cluster has v2 keys or accounts, which this snapshot does not contain. To back them up, " +
   "run 'etcdctl backup --with-v3 --data-dir DIR --backup-dir DIR' on a member's host.\n";
 
 /** `snapshot save <file>` */

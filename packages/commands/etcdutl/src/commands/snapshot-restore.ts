@@ -71,13 +71,25 @@ export async function run(call: CommandCall): Promise<number> {
       }
       requireCurrent(call, file.database, "restore");
       progress.begin(`restoring ${path}`, file.database.sizeInUseBytes);
-      await restore(file.database, {
-        ...target,
-        log,
-        timers: unreferencedTimers,
-        bumpRevision: Number(bumpRevision),
-        onProgress: (done) => progress.at(done),
-      });
+      const { view, sizeBytes } = file.database;
+      const keyspace = file.database.readKeyspace();
+      if (keyspace !== undefined && target.release?.servesV2 === false)
+        log(
+          `omitting the v2 keys and accounts, which etcd ${target.release.text} cannot store`,
+          {},
+        );
+      else if (keyspace !== undefined && target.release === null)
+        log("restoring v2 keys in Kvorum's format; for Go etcd, pass --target-version", {});
+      await restore(
+        { view, sizeBytes, keyspace },
+        {
+          ...target,
+          log,
+          timers: unreferencedTimers,
+          bumpRevision: Number(bumpRevision),
+          onProgress: (done) => progress.at(done),
+        },
+      );
     } finally {
       await file.close();
     }

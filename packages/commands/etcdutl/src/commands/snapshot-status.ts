@@ -59,6 +59,7 @@ function checkIntegrity(database: DatabaseFile): void {
     for (const _slice of database.check()) {
       // No need to yield: nothing else runs on this thread.
     }
+    database.readKeyspace();
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error;
     throw new CommandError(

@@ -48,13 +48,20 @@ interface StreamPorts {
   readonly signal: AbortSignal;
 }
 
-/** Commits first, so that all applied entries are included. The caller must close the result. */
-export async function streamDatabase(disk: Disk, ports: StreamPorts): Promise<StreamedDatabase> {
+/**
+ * Commits first, so that all applied entries are included. The caller must close the result.
+ * @param withV2 - whether the bytes include the v2 store.
+ */
+export async function streamDatabase(
+  disk: Disk,
+  ports: StreamPorts,
+  withV2 = false,
+): Promise<StreamedDatabase> {
   const view = await flushedView(disk.backend);
   const startBytes = disk.backend.sizeBytes;
   const path = temporaryPath(disk);
   try {
-    const stream = await BboltStream.open({ ...ports, view, path });
+    const stream = await BboltStream.open({ ...ports, view, path, withV2 });
     const facts = { ...describe(view), keyspace: readKeyspaceImage(view) };
     ports.signal.throwIfAborted();
     const reader = new SpoolingReader({ ...ports, disk, view, stream, path, startBytes });

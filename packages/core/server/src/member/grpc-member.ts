@@ -250,8 +250,11 @@ export class GrpcMember implements ServedMember {
     if (usesHeap && !this.heap.admits("data", costBytes)) return false;
     return this.replica.maintenance.admitWrite(costBytes);
   }
-  exportDatabase(signal?: AbortSignal): ReturnType<ServedMember["exportDatabase"]> {
-    return this.replica.maintenance.exportDatabase(signal);
+  exportDatabase(
+    signal?: AbortSignal,
+    withV2?: boolean,
+  ): ReturnType<ServedMember["exportDatabase"]> {
+    return this.replica.maintenance.exportDatabase(signal, withV2);
   }
   defragment(): Promise<void> {
     return this.replica.maintenance.defragment();

@@ -135,7 +135,7 @@ export interface ServedMember {
    * Exports the store as a bbolt file, which the caller must close. Rejects with a StorageError if
    * the file cannot be written. If `signal` is aborted, rejects with the signal's reason.
    */
-  exportDatabase(signal: AbortSignal): Promise<StreamedDatabase>;
+  exportDatabase(signal: AbortSignal, withV2?: boolean): Promise<StreamedDatabase>;
   /** Unix time. */
   readonly wallMs: number;
   status(): MemberStatus;

@@ -6,6 +6,7 @@ import { type StreamCall, unreferencedTimers } from "@kvorum/http2";
 import { isExportFile } from "@kvorum/member";
 import { etcdserverpb, GrpcStatus, int64Size, RequestError, Writer } from "@kvorum/proto";
 import { StorageError } from "@kvorum/storage";
+import { Accounts } from "../v2/accounts.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failStream } from "./unary.ts";
 
@@ -61,7 +62,10 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
     new Promise((resolve) => {
       resume = resolve;
     });
-  const database = await member.exportDatabase(canceled.signal);
+  // Without v3 authentication, any client may request a snapshot, which must not bypass v2's.
+  const { auth, keyspace } = member.store;
+  const omitsV2Data = !auth.isEnabled && new Accounts(keyspace).isEnabled;
+  const database = await member.exportDatabase(canceled.signal, !omitsV2Data);
   try {
     const { sizeBytes } = database;
     const digest = createHash("sha256");
@@ -94,10 +98,10 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
       if (canceled.signal.aborted) return;
     }
     const blob = digest.digest();
-    const omitsV2Data = member.store.keyspace.sizeBytes > 0;
     if (omitsV2Data) {
       member.logger.warn("the snapshot does not contain this member's v2 keys and accounts", {
-        remedy: "back them up with 'etcdctl backup --with-v3'",
+        remedy:
+          "only v2 authentication is enabled; enable v3 authentication too, or use 'etcdctl backup --with-v3'",
       });
     }
     call.send(etcdserverpb.encodeSnapshotResponse({ blob, version, omitsV2Data }));

@@ -22,6 +22,7 @@ import { StorageError } from "../errors.ts";
 import type { FileSystem } from "../file-system.ts";
 import { BYTES_PER_SLICE, exportedBuckets, PAIRS_PER_SLICE, yieldOrAbort } from "./exchange.ts";
 import { exportedView } from "./exported-view.ts";
+import { v2Trailer } from "./v2-trailer.ts";
 
 /** An export syncs after this many bytes, to keep the final sync short. */
 const BYTES_PER_SYNC = 16 << 20;
@@ -34,6 +35,15 @@ interface ExportOptions {
   readonly timers: Timers;
   /** Aborts the export at its next yield point. The export then rejects with the abort reason. */
   readonly signal?: AbortSignal | undefined;
+}
+
+interface StreamOptions extends ExportOptions {
+  /** Appends the v2 store to the pages; see v2-trailer.ts. */
+  readonly withV2?: boolean | undefined;
+}
+
+function* trailerOf({ view, withV2 }: StreamOptions): Generator<Uint8Array, void> {
+  if (withV2 === true) yield* v2Trailer(view);
 }
 
 /**
@@ -73,12 +83,21 @@ export class BboltStream {
   readonly sizeBytes: number;
   readonly #encoder: BboltEncoder;
   readonly #slices: Iterator<void, void>;
+  readonly #trailer: Iterator<Uint8Array, void>;
+  readonly #pagesBytes: number;
   /** Encoded bytes that have not been read. */
   #unread: Uint8Array;
   #isEncoded = false;
 
-  private constructor(options: ExportOptions, metaPages: Uint8Array, sizeBytes: number) {
-    this.sizeBytes = sizeBytes;
+  private constructor(
+    options: StreamOptions,
+    metaPages: Uint8Array,
+    pagesBytes: number,
+    trailerBytes: number,
+  ) {
+    this.sizeBytes = pagesBytes + trailerBytes;
+    this.#pagesBytes = pagesBytes;
+    this.#trailer = trailerOf(options);
     this.#unread = metaPages;
     this.#encoder = new BboltEncoder("buffer");
     this.#slices = addBuckets(this.#encoder, options);
@@ -88,12 +107,17 @@ export class BboltStream {
    * Opens the stream. Rejects with a CorruptionError if the first scan, which skips large values, finds
    * a corrupt record. `read` verifies every record before it returns any of its bytes.
    */
-  static async open(options: ExportOptions): Promise<BboltStream> {
+  static async open(options: StreamOptions): Promise<BboltStream> {
     const layout = new BboltEncoder(null);
     for (const _ of addBuckets(layout, options, true)) await yieldOrAbort(options);
+    let trailerBytes = 0;
+    for (const chunk of trailerOf(options)) {
+      trailerBytes += chunk.length;
+      await yieldOrAbort(options);
+    }
     options.signal?.throwIfAborted();
     const metaPages = layout.end();
-    return new BboltStream(options, metaPages, layout.sizeBytes);
+    return new BboltStream(options, metaPages, layout.sizeBytes, trailerBytes);
   }
 
   /**
@@ -117,11 +141,15 @@ export class BboltStream {
    * there was nothing left to encode.
    */
   #encodeMore(): boolean {
-    if (this.#isEncoded) return false;
+    if (this.#isEncoded) {
+      const { done, value } = this.#trailer.next();
+      if (done !== true) this.#unread = value;
+      return done !== true;
+    }
     if (this.#slices.next().done === true) {
       this.#isEncoded = true;
       this.#encoder.end();
-      assert(this.#encoder.sizeBytes === this.sizeBytes, "the view changed during its export");
+      assert(this.#encoder.sizeBytes === this.#pagesBytes, "the view changed during its export");
     }
     this.#unread = this.#encoder.takePages();
     return true;

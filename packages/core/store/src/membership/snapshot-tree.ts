@@ -125,7 +125,12 @@ function readTree(store: JsonRecord): SnapshotTree {
 }
 
 /** Nodes that members create even if the v2 API's accounts have never been used. */
-const UNUSED_ACCOUNTS: ReadonlySet<string> = new Set(["/2", "/2/enabled", "/2/roles", "/2/users"]);
+export const UNUSED_ACCOUNTS: ReadonlySet<string> = new Set([
+  "/2",
+  "/2/enabled",
+  "/2/roles",
+  "/2/users",
+]);
 
 function childrenOf(node: JsonRecord | undefined): Map<string, JsonRecord> {
   const children = node?.["Children"] ?? null;

@@ -53,15 +53,10 @@ test("a backup starts a new cluster with all keys", { timeout: 180_000 }, async 
   const reference = referenceServer();
   try {
     await run(etcdctl, ["--endpoints", old.clientUrl, "put", "k", "v"]);
-    const snapshot = ["snapshot", "save", join(old.dataDirectory, "saved.db")];
-    const save = async () =>
-      (await run(etcdctl, ["--endpoints", old.clientUrl, ...snapshot])).stderr;
-    assert.doesNotMatch(await save(), /v2/);
     const write = (value: string) =>
       send(old.clientUrl, { ...key, method: "PUT", body: `value=${value}` });
     const oldId = String((await write("first")).headers["x-etcd-cluster-id"]);
     await write("while it runs");
-    assert.match(await save(), /Warning: the cluster has v2 keys.*etcdctl backup --with-v3/);
     const live = await startedFrom(old, kvorumServer()!, ["--with-v3"]);
     assert.match(live.v2, /"value":"while it runs"/);
     assert.equal(live.v3, "k\nv\n");

@@ -18,6 +18,7 @@ import {
   LmdbBackend,
   NodeFileSystem,
   requireFreeSpace,
+  v2Trailer,
 } from "@kvorum/storage";
 import type { CommittedEntry, Store } from "@kvorum/store";
 import { decrypt, requireIdentities } from "../format/encryption.ts";
@@ -135,6 +136,7 @@ export class OfflineStore implements ReplayState {
     const view = this.backend.openView();
     try {
       await exportBbolt({ view, fileSystem, path, timers: unreferencedTimers, signal });
+      for (const chunk of v2Trailer(view)) await appendFile(path, chunk);
     } finally {
       view.close();
     }

@@ -9,14 +9,18 @@ import {
   BboltReader,
   BboltView,
   type BucketName,
+  EditedView,
   exportedBuckets,
   type FileSystem,
+  hasV2Data,
   isRevisionKey,
   LmdbBackend,
+  loadV2Trailer,
   readUint64,
   revisionKey,
   validateBbolt,
 } from "@kvorum/storage";
+import { type KeyspaceImage, readKeyspaceImage } from "@kvorum/store";
 import { ownerOf } from "./file-owner.ts";
 
 export interface DatabaseFile {
@@ -30,6 +34,11 @@ export interface DatabaseFile {
   readonly sizeInUseBytes: number;
   /** Visits every key-value pair of a bucket, including those unknown to etcd. */
   scan(bucket: string, visit: (key: Uint8Array, value: Uint8Array) => boolean): void;
+  /**
+   * Returns the v2 store, or undefined if the file has no v2 keys or accounts.
+   * @throws CorruptionError
+   */
+  readKeyspace(): KeyspaceImage | undefined;
   /**
    * Validates the whole file incrementally.
    * @throws CorruptionError at the first problem.
@@ -57,10 +66,16 @@ export function openDatabaseFile(
     const { highWaterMark, pageBytes } = reader.meta;
     const buckets = new Map(reader.buckets().map((one) => [bytesToUtf8(one.name), one]));
     let sizeInUseBytes = highWaterMark * pageBytes;
+    const view = new BboltView(reader);
     return {
       kind: "bbolt",
       path,
-      view: new BboltView(reader),
+      view,
+      readKeyspace() {
+        const records = new EditedView(view, { sizeBytes: 0 });
+        loadV2Trailer(file, highWaterMark * pageBytes, records);
+        return keyspaceOf(records);
+      },
       buckets: [...buckets.keys()],
       sizeBytes: highWaterMark * pageBytes,
       get sizeInUseBytes() {
@@ -77,6 +92,10 @@ export function openDatabaseFile(
     file.close();
     throw error;
   }
+}
+
+function keyspaceOf(view: Pick<BackendView, "get" | "scan">): KeyspaceImage | undefined {
+  return hasV2Data(view) ? readKeyspaceImage(view) : undefined;
 }
 
 function openLmdb(
@@ -98,6 +117,7 @@ function openLmdb(
     sizeBytes: backend.sizeBytes,
     sizeInUseBytes: backend.sizeInUseBytes,
     scan,
+    readKeyspace: () => keyspaceOf(view),
     // Reading a record verifies its checksum.
     *check() {
       for (const bucket of exportedBuckets) {

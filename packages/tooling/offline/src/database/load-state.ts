@@ -1,7 +1,7 @@
 /** Loads the state in a database file with the server's own code. Nothing is written back. */
 
 import { EditedView, fastCrc32c } from "@kvorum/storage";
-import { Store } from "@kvorum/store";
+import { type KeyspaceImage, Store, writeKeyspaceImage } from "@kvorum/store";
 import type { DatabaseFile } from "./database-file.ts";
 
 /** Affects only lease grants, which never happen here. */
@@ -10,11 +10,14 @@ const NO_QUOTA = -1;
 
 /**
  * Loads the store. Memory use grows with the number of keys, not with the size of their values.
+ * @param keyspace - the v2 store to load with the file's buckets.
  * @throws CorruptionError
  */
-export function loadState({ view, sizeBytes }: DatabaseFile): Store {
+export function loadState({ view, sizeBytes }: DatabaseFile, keyspace?: KeyspaceImage): Store {
+  const backend = new EditedView(view, { sizeBytes });
+  if (keyspace !== undefined) writeKeyspaceImage(backend, keyspace);
   return Store.open({
-    backend: new EditedView(view, { sizeBytes }),
+    backend,
     crc32c: fastCrc32c,
     minLeaseTtlSeconds: MIN_LEASE_TTL_SECONDS,
     quotaBackendBytes: NO_QUOTA,

@@ -49,11 +49,11 @@ import { RestoreError } from "./restore-error.ts";
 
 export interface RestoreSource extends Pick<DatabaseFile, "view" | "sizeBytes"> {
   /**
-   * The v2 store, which a snapshot file does not contain. If this field is set and no target
+   * The v2 store. If this field is set and no target
    * release is given, the database is written in Kvorum's format, because the JSON in the `.snap`
    * file cannot hold v2 values that are not UTF-8. It is omitted for Go etcd 3.6 and later.
    */
-  readonly keyspace?: KeyspaceImage;
+  readonly keyspace?: KeyspaceImage | undefined;
   /** Omits the alarms, which name the old members. etcdutl keeps them. */
   readonly omitsAlarms?: boolean;
 }

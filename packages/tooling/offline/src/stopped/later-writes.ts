@@ -2,6 +2,7 @@
 
 import { realpathSync } from "node:fs";
 import { dirname, resolve } from "node:path";
+import { bytesToUtf8, EMPTY_BYTES } from "@kvorum/base";
 import { DecodeError, type raftpb } from "@kvorum/proto";
 import {
   dataLayout,
@@ -65,7 +66,10 @@ function countLaterWrites(
     if (effect !== "v2") return isWrite(effect) || effect === "access";
     if (kind === "bbolt") return false;
     const { command } = decodeV2Request(entry.Data!);
-    return command.kind === "keyspace" && V2_WRITES.includes(command.request.Method);
+    return (
+      command.kind === "keyspace" &&
+      V2_WRITES.includes(bytesToUtf8(command.request.Method ?? EMPTY_BYTES))
+    );
   };
   const indexes: number[] = [];
   const survey = LogSurvey.read(wal, (entry) => {
