@@ -15,7 +15,7 @@ import {
   verifySnapshotChecksum,
 } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
-import { deriveClusterId } from "@kvorum/store";
+import { deriveClusterId, type Store } from "@kvorum/store";
 import { REVISION_MARGIN, type Source } from "./source.ts";
 
 /** Returns the path that `--from` names if it is a file, and otherwise null. */
@@ -50,9 +50,10 @@ export async function withSnapshotSource<Result>(
   const file = openDatabaseFile(path, { fileSystem, timers: unreferencedTimers });
   try {
     runToEnd(file.check());
-    const store = loadState(file);
+    const keyspace = file.readKeyspace();
+    const store = loadState(file, keyspace);
     const { view, sizeBytes, sizeInUseBytes } = file;
-    const database = { view, sizeBytes, omitsAlarms: true };
+    const database = { view, sizeBytes, keyspace, omitsAlarms: true };
     const members = store.members.list;
     return await body({
       kind: "snapshot",
@@ -65,6 +66,8 @@ export async function withSnapshotSource<Result>(
         members.filter(({ isLearner }) => !isLearner).map(({ id }) => id),
         (bytes) => createHash("sha1").update(bytes).digest(),
       ),
+      mayListStaleMembers: !isConfirmed(store),
+      lacksV2Data: keyspace === undefined,
       newestMembers: async () => members,
       state: async () => ({ store, database, sizeInUseBytes }),
       rehearse: async () => true,
@@ -73,4 +76,18 @@ export async function withSnapshotSource<Result>(
   } finally {
     await file.close();
   }
+}
+
+/**
+ * Whether Raft's configuration confirms the listed voters. Go etcd 3.4 stores no configuration, and its
+ * database keeps the members from before an earlier restore, even after an upgrade.
+ */
+export function isConfirmed({
+  confState,
+  members,
+}: {
+  readonly confState: Store["confState"];
+  readonly members: Pick<Store["members"], "list">;
+}): boolean {
+  return members.list.every(({ id, isLearner }) => isLearner || confState?.voters.includes(id));
 }

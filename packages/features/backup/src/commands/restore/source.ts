@@ -27,6 +27,10 @@ export interface Source {
   readonly newRevision: number;
   /** The ID of the cluster that wrote the source. */
   readonly clusterId: bigint;
+  /** Whether `newestMembers` may include members that the cluster no longer had. */
+  readonly mayListStaleMembers?: boolean;
+  /** Whether the source has no v2 data, possibly because its writer omitted it. */
+  readonly lacksV2Data?: boolean;
   /** The members of the source's newest state, which may be later than the restored one. */
   newestMembers(): Promise<readonly Member[]>;
   state(): Promise<SourceState>;
