@@ -291,6 +291,11 @@ export class Member {
     return this.#parts.loop.syncAgeMs;
   }
 
+  /** How far each member's wall clock was ahead of the local one at its last probe. */
+  get clockOffsetsMs(): readonly number[] {
+    return this.#parts.links.clockOffsetsMs;
+  }
+
   /** Whether a WAL sync is so old that this member is unhealthy, even if it still serves clients. */
   get isDiskStalled(): boolean {
     return this.#parts.links.isStalled(this.id);

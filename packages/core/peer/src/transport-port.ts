@@ -71,6 +71,12 @@ export interface PeerTransport {
   syncAgeMsOf(id: bigint): number;
 
   /**
+   * Returns how far the member's wall clock was at least ahead of the local one (negative if behind) at
+   * its last response to a probe. Returns 0 if there was none.
+   */
+  clockOffsetMsOf?(id: bigint): number;
+
+  /**
    * Closes all streams and queues, and resolves once all sockets are closed. Nothing is reported
    * afterwards.
    */

@@ -21,7 +21,12 @@ export interface PeerLinksOptions {
   readonly loop: { readonly syncAgeMs: number };
   readonly transport: Pick<
     PeerTransport,
-    "addPeer" | "removePeer" | "activeSinceMs" | "proposalCapacityOf" | "syncAgeMsOf"
+    | "addPeer"
+    | "removePeer"
+    | "activeSinceMs"
+    | "proposalCapacityOf"
+    | "syncAgeMsOf"
+    | "clockOffsetMsOf"
   >;
   readonly gate: Pick<PeerGate, "send">;
   readonly outgoing: Pick<OutgoingSnapshots, "add" | "removed">;
@@ -114,6 +119,12 @@ export class PeerLinks {
   isStalled(id: bigint): boolean {
     const { localId, loop, transport } = this.#options;
     return isStalledSync(id === localId ? loop.syncAgeMs : transport.syncAgeMsOf(id));
+  }
+
+  /** See `PeerTransport.clockOffsetMsOf`. */
+  get clockOffsetsMs(): number[] {
+    const { store, transport } = this.#options;
+    return store.members.list.map(({ id }) => transport.clockOffsetMsOf?.(id) ?? 0);
   }
 
   /** Whether a majority of the voters has been connected since `sinceMs` or earlier. */

@@ -176,6 +176,7 @@ test("Prober probes over one connection every four seconds and reports round-tri
   for (let i = 0; i < 8; i++) await probe();
   assert.equal(a.observer.total("round trips b2"), 4, "then every thirty seconds");
   assert.equal(a.logger.count("prober found high clock drift"), 2);
+  assert.ok(a.transport.clockOffsetMsOf(B) < -20_000, "the peer's clock is behind");
   const connections = new Set(
     peer.requests.filter(({ line }) => line === PROBE).map(({ connection }) => connection),
   );

@@ -131,6 +131,10 @@ export class HttpTransport implements PeerTransport {
     return this.#peers.get(id)?.status.activeSinceMs ?? null;
   }
 
+  clockOffsetMsOf(id: bigint): number {
+    return this.#peers.get(id)?.clockOffsetMs ?? 0;
+  }
+
   syncAgeMsOf(id: bigint): number {
     return this.#peers.get(id)?.syncAgeMs ?? 0;
   }

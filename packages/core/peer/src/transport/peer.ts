@@ -114,6 +114,11 @@ export class Peer implements Target, StreamWriterOwner {
     return this.#messageWriter === null ? null : this.release;
   }
 
+  /** See `PeerTransport.clockOffsetMsOf`. */
+  get clockOffsetMs(): number {
+    return this.#prober.clockOffsetMs;
+  }
+
   /** See `PeerTransport.syncAgeMsOf`. */
   get syncAgeMs(): number {
     return this.#prober.syncAgeMs;

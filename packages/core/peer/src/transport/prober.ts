@@ -1,6 +1,6 @@
 /**
- * Probes a peer every four seconds for liveness, round-trip time and clock drift. These are used
- * only for logs and metrics. A Kvorum member also reports a slow WAL sync. See
+ * Probes a peer every four seconds for liveness, round-trip time and clock drift. Backups record
+ * the drift. A Kvorum member also reports a slow WAL sync. See
  * docs/spec/peer-protocol.md 8.7.
  */
 
@@ -46,6 +46,11 @@ export class Prober {
     this.#client = new PeerClient(context, options.urls);
     this.#probeTimer = this.#armProbe();
     this.#reportTimer = this.#armReport(UNHEALTHY_REPORT_MS);
+  }
+
+  /** See `PeerTransport.clockOffsetMsOf`. */
+  get clockOffsetMs(): number {
+    return 0 - this.#driftMs;
   }
 
   stop(): void {

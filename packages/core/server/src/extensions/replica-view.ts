@@ -191,6 +191,11 @@ export class ReplicaView {
     return this.#member.replica.leadership.leaderSilenceMs;
   }
 
+  /** How far each member's wall clock was ahead of the local one at its last probe. */
+  get clockOffsetsMs(): readonly number[] {
+    return this.#member.replica.clockOffsetsMs;
+  }
+
   /**
    * Whether a request that needs a leader should be attempted. Stays true during a short election,
    * for which the request then waits.

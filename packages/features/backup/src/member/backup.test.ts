@@ -109,6 +109,7 @@ function fakeMember(kind: "directory" | "s3") {
       applied: { index: 1, term: 1 },
       revision: 1,
       leaderSilenceMs: 0,
+      clockOffsetsMs: [],
       status: () => ({ leaderId: 3n }),
     },
     clusterStatus: async () =>

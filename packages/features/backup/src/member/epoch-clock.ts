@@ -4,7 +4,11 @@
  * has therefore observed each write at about the time that it was made.
  */
 
-import { CLOCK_TOLERANCE_MS, MEMBER_LAG_MS } from "@kvorum/archive/settings";
+import {
+  CLOCK_TOLERANCE_MS,
+  MAX_CLOCK_DIFFERENCE_MS,
+  MEMBER_LAG_MS,
+} from "@kvorum/archive/settings";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 
 type Host = Pick<ExtensionHost, "clock" | "replica">;
@@ -37,7 +41,11 @@ export class EpochClock {
   }
 
   /** The epoch is 0 while the member may be behind. */
-  read(): { readonly timeMs: number; readonly clockEpoch: number } {
+  read(): {
+    readonly timeMs: number;
+    readonly clockEpoch: number;
+    readonly peerOffsetsMs?: readonly number[];
+  } {
     const { clock } = this.#host;
     const now = { timeMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
     const elapsedMs = now.monotonicMs - this.#last.monotonicMs;
@@ -45,6 +53,11 @@ export class EpochClock {
     if (!this.isCurrent) this.#epoch = 0;
     else if (hasJumped || this.#epoch === 0) this.#epoch = now.timeMs;
     this.#last = now;
-    return { timeMs: now.timeMs, clockEpoch: this.#epoch };
+    const offsetsMs = this.#host.replica.clockOffsetsMs;
+    const peerOffsetsMs = [Math.min(0, ...offsetsMs), Math.max(0, ...offsetsMs)]
+      .filter((offsetMs) => Math.abs(offsetMs) > MAX_CLOCK_DIFFERENCE_MS)
+      .map(Math.round);
+    const reading = { timeMs: now.timeMs, clockEpoch: this.#epoch };
+    return peerOffsetsMs.length === 0 ? reading : { ...reading, peerOffsetsMs };
   }
 }

@@ -215,8 +215,8 @@ export class ChainWriter {
       marks: marks
         .filter(({ index }) => index > tail.index && index <= last)
         .map(
-          ({ index, revision, timeMs, clockEpoch }) =>
-            [index, revision, timeMs, clockEpoch] as const,
+          ({ index, revision, timeMs, clockEpoch, peerOffsetsMs = [] }) =>
+            [index, revision, timeMs, clockEpoch, ...peerOffsetsMs] as const,
         ),
       archiveClockMs:
         this.successor === null ? archiveClock.nowMs : (this.successor.archiveClockMs ?? 1) - 1,

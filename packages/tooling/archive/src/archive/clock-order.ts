@@ -5,7 +5,7 @@
 
 import { ObjectError } from "../errors.ts";
 import type { Point } from "../format/metadata.ts";
-import { CLOCK_TOLERANCE_MS, MEMBER_LAG_MS } from "../limits.ts";
+import { CLOCK_TOLERANCE_MS, MAX_CLOCK_DIFFERENCE_MS } from "../limits.ts";
 import { type Archive, readAhead } from "./archive.ts";
 import { type Chain, compareAge, type SegmentFile } from "./chains.ts";
 
@@ -14,7 +14,7 @@ export const goesBack = (points: readonly Point[]): boolean =>
 
 /** Whether one member still saw `earlier` as the newest state well after another recorded `later`. */
 export const contradicts = (earlier: Point, later: Point): boolean =>
-  earlier.clockEpoch !== 0 && earlier.timeMs - later.timeMs > MEMBER_LAG_MS + CLOCK_TOLERANCE_MS;
+  earlier.clockEpoch !== 0 && earlier.timeMs - later.timeMs > MAX_CLOCK_DIFFERENCE_MS;
 
 /**
  * Whether the recorded times go back into or across a period, in one chain or between two.

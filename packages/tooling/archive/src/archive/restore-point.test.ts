@@ -104,7 +104,7 @@ test("a heartbeat reveals that the newest segment has been lost", async () => {
   assert.deepEqual([summary!.problems, summary!.ranges[0]!.to.index], [[`${lost} is missing`], 5]);
 });
 
-test("a time selects the right state after the clock was briefly a day ahead", async () => {
+test("a time fails if the clock passed it twice, because it was briefly a day ahead", async () => {
   const sketch = new SketchedArchive();
   sketch.startChain();
   sketch.segment(1, 1);
@@ -116,7 +116,7 @@ test("a time selects the right state after the clock was briefly a day ahead", a
   for (let i = 0; i < 2; i++) sketch.segment(1, 1);
   assert.equal(await warningAt(sketch, jumpMs - 1), "5: null");
   assert.match(await warningAt(sketch, jumpMs + HOUR_MS), /^6: .* its clock jumped/);
-  assert.match(await warningAt(sketch, sketch.timeMs - 1), /^8: .* more than once/);
+  await assert.rejects(warningAt(sketch, sketch.timeMs - 1), /more than once.*index 6.*index 8/s);
 });
 
 test("a time before a snapshot is uncertain if the marks of the snapshot's last entries were lost", async () => {

@@ -75,7 +75,7 @@ export async function findRestorePoint(
       denied === undefined ? "the archive" : `${denied.error.message}; the rest of the archive`;
     throw new BackupError(`${subject} does not contain ${describeTarget(target)}${listOf(usable)}`);
   }
-  const search = { archive, chains, matching, target };
+  const search = { archive, chains, matching, target, isNamed: chainName !== "" };
   let point: RestorePoint;
   if (target.kind === "latest") point = await findLatest(search);
   else if (target.kind === "time") point = await findTime(search, target.value);
@@ -126,6 +126,8 @@ interface Search {
   /** Not empty. */
   readonly matching: readonly UsableChain[];
   readonly target: Target;
+  /** Whether the user has selected the only chain. */
+  readonly isNamed: boolean;
 }
 
 const preferred = (chains: readonly UsableChain[]): UsableChain =>
@@ -170,7 +172,13 @@ async function findLatest(search: Search): Promise<RestorePoint> {
 
 async function findTime(search: Search, timeMs: number): Promise<RestorePoint> {
   const { archive, chains, matching } = search;
-  const { chain, point, warning, error } = await selectReading(archive, chains, matching, timeMs);
+  const { chain, point, warning, error } = await selectReading(
+    archive,
+    chains,
+    matching,
+    timeMs,
+    search.isNamed,
+  );
   const stop = { kind: "index", value: point.index } as const;
   const copies = await proveCopies(search, stop);
   if (error !== null) throw error;

@@ -46,7 +46,7 @@ const load: LoadState = async ({ archive, full }) => {
  * Writes chains A, B, ... that start at index 0 and revision 0, with one entry per hour. Each word
  * is a segment, in which a letter is a put and "_" is a login. The word "#" is a full snapshot,
  * "!" is a restart of the writer, "<" sets its clock back by a day, and "~" is a heartbeat. "+" puts
- * the clock two hours ahead without a detectable jump.
+ * the clock two hours ahead without a detectable jump. After ">", the writer sees a peer's clock an hour ahead.
  */
 async function write(logs: readonly string[], recipients: readonly string[][] = []) {
   const { archive, destination } = new SketchedArchive();
@@ -65,6 +65,7 @@ async function write(logs: readonly string[], recipients: readonly string[][] = 
       if (word === "!") writer.clockEpoch++;
       else if (word === "<") writer.jumpClock(-24);
       else if (word === "+") writer.timeMs += 2 * HOUR_MS;
+      else if (word === ">") writer.peerOffsetsMs = [HOUR_MS];
       else if (word === "~") writer.heartbeat(1);
       else if (word === "#") {
         chain.fulls.push({ ...writer.full(), anchor });
@@ -216,7 +217,7 @@ test("an unreadable object does not change the index of a time", async () => {
     destination.unreadable.clear();
   }
   deny(segment(1, 1));
-  assert.equal(await restore(hour(2.5)), "A1");
+  assert.match(await restore(hour(2.5)), /unreadable.*--chain A --index 1/s);
 });
 
 test("an unreadable object does not change the index of a revision", async () => {
@@ -284,37 +285,39 @@ test("a header's anchor that may be a login does not disprove a copy", async () 
 });
 
 const [RIGHT, AHEAD] = ["a b c d e f", "+ a b c d e f"];
-for (const [behavior, logs, selected] of [
-  ["two clocks outvote the first", [AHEAD, RIGHT, RIGHT], "B3?"],
-  ["two clocks outvote one that is behind them", [RIGHT, AHEAD, AHEAD], "B1?"],
-  ["an outvoted clock causes a warning", [RIGHT, AHEAD, RIGHT], "A3?"],
-  ["a tie keeps the first", [AHEAD, RIGHT], "A1?"],
-  [
-    "clocks that are wrong in opposite directions are no majority",
-    [AHEAD, RIGHT, "+ + a b c d e f"],
-    "A1?",
-  ],
-  ["a copy that ends earlier does not disagree", [RIGHT, "a", "a"], "A3"],
-  ["a copy that ends earlier does not agree", [AHEAD, RIGHT, RIGHT, "a"], "B3?"],
+for (const [logs, candidates] of [
+  [[AHEAD, RIGHT, RIGHT], "A1 B3 C3"],
+  [[RIGHT, AHEAD, RIGHT], "A3 B1 C3"],
+  [[AHEAD, RIGHT], "A1 B3"],
+  [[`> ${RIGHT}`], "A2 A3"],
+  [[`> ${RIGHT}`, "a ! bcdef"], "A2 A3 B1"],
 ] as const) {
-  test(`for a time, ${behavior}`, async () => {
-    assert.equal(await (await write(logs)).restore(hour(3.5)), selected);
+  test(`a time fails and lists ${candidates} if the clocks disagree`, async () => {
+    const message = await (await write(logs)).restore(hour(3.5));
+    assert.match(message, /clocks disagree/);
+    const listed = [...message.matchAll(/--chain (\w) --index (\d)/g)].map(
+      ([, a, b]) => `${a}${b}`,
+    );
+    assert.equal(listed.sort().join(" "), candidates);
   });
 }
 
-test("unreadable copies that could change the vote fail a restore only if readable ones disagree", async () => {
-  const restoreWithout = async (logs: readonly string[], denied: readonly number[]) => {
-    const shared = await write(logs);
-    for (const chain of denied) shared.deny(shared.segment(chain, 3));
-    return shared.restore(hour(3.5));
-  };
-  assert.equal(await restoreWithout([RIGHT, RIGHT, RIGHT], [2]), "A3");
-  assert.equal(await restoreWithout([RIGHT, RIGHT, RIGHT], [1, 2]), "A3?");
-  assert.match(
-    await restoreWithout([AHEAD, RIGHT, RIGHT], [2]),
-    /C.* is unreadable.*A and B disagree/,
-  );
-  assert.match(await restoreWithout([AHEAD, RIGHT, RIGHT, RIGHT], [3]), /is unreadable.*disagree/);
+test("a time succeeds if no clock selects another state, and --chain chooses a clock", async () => {
+  assert.equal(await (await write([RIGHT, "a", "a"])).restore(hour(3.5)), "A3");
+  assert.equal(await (await write(["> a bcd e"])).restore(hour(3.5)), "A1");
+  const { chains, restore } = await write([`> ${RIGHT}`]);
+  assert.equal(await restore(hour(3.5), chains[0]!.name), "A3?");
+});
+
+test("a time fails if an unreadable object of a copy could contradict it", async () => {
+  const { deny, destination, manifest, restore, segment } = await write([RIGHT, RIGHT, RIGHT]);
+  for (const name of [segment(2, 3), manifest(2, 0)]) {
+    deny(name);
+    assert.match(await restore(hour(3.5)), /C.* is unreadable.*--chain A --index 3/s);
+    destination.unreadable.clear();
+  }
+  deny(segment(2, 0));
+  assert.equal(await restore(hour(3.5)), "A3");
 });
 
 test("a search for the last write reads each segment of logins only a few times", async () => {

@@ -21,6 +21,11 @@ export interface Point {
    * 0 if the time is unreliable. Like `archiveClockMs`, it is absent in objects of earlier releases.
    */
   readonly clockEpoch?: number | undefined;
+  /**
+   * The smallest and the largest amount by which a peer's clock was ahead of the writer's, if they exceed
+   * MAX_CLOCK_DIFFERENCE_MS. An amount is negative if the peer was behind.
+   */
+  readonly peerOffsetsMs?: readonly number[] | undefined;
   /** When the object was written, by the archive clock. See `ArchiveClock`. */
   readonly archiveClockMs?: number | undefined;
 }
@@ -104,6 +109,7 @@ export interface SegmentHeader {
     revision: number,
     timeMs: number,
     clockEpoch?: number,
+    ...peerOffsetsMs: number[],
   ])[];
   readonly archiveClockMs?: number;
   readonly anchor: Anchor | null;

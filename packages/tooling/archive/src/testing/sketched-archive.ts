@@ -31,6 +31,7 @@ export class SketchedArchive {
   /** Change only `timeMs` to simulate a jump of the wall clock. */
   archiveClockMs = 0;
   clockEpoch = 1;
+  peerOffsetsMs: number[] = [];
   retentionMs = 24 * HOUR_MS;
   chain = "";
   #chainsCount = 0;
@@ -118,7 +119,7 @@ export class SketchedArchive {
       lastTerm: 1,
       revisions: [this.#archived.revision, revision],
       timeMs,
-      marks: [[index, revision, timeMs, this.clockEpoch]],
+      marks: [[index, revision, timeMs, this.clockEpoch, ...this.peerOffsetsMs]],
       archiveClockMs: this.archiveClockMs,
       anchor: null,
       fullIndex: this.#fullIndex,

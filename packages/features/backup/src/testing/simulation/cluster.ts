@@ -250,6 +250,7 @@ export class ModelMember {
       get leaderSilenceMs() {
         return cluster.world.nowMs - (member.#silentSinceMs ?? cluster.world.nowMs);
       },
+      clockOffsetsMs: [],
       status: () => ({ leaderId: cluster.leader?.id ?? 0n }),
       logSynced: async () => true,
       readIndex: async () => {
