@@ -364,8 +364,9 @@ test("metrics alone do not show that a cluster with a leader is healthy", () => 
     after: { hasLeader: after },
     error,
   });
+  let alarms: [] | null = [];
   const summaries = (...members: MemberEvidence[]) =>
-    diagnosis({ cluster: { members, memberList: null, alarms: null } }).findings.map(
+    diagnosis({ cluster: { members, memberList: null, alarms } }).findings.map(
       ({ summary }) => summary,
     );
   const onlyMetrics = ["Doctor can read only the metrics of m1"];
@@ -373,10 +374,12 @@ test("metrics alone do not show that a cluster with a leader is healthy", () => 
   assert.deepEqual(summaries(member("m1", "any error", [1, 0])), onlyMetrics);
   assert.deepEqual(summaries(member("m1", "any error", [0, 0])), ["The cluster has no leader"]);
   assert.deepEqual(summaries(member("m1", "any error"), member("m2", null)), []);
-  // A learner serves status requests, but no alarms.
   assert.deepEqual(summaries(member("m1", null)), []);
-  // It also rejects the login of a job that passes --user.
-  assert.deepEqual(summaries(member("m1", "etcdserver: rpc not supported for learner")), []);
+  // A learner rejects the login of a job that passes --user.
+  const learner = member("m1", "etcdserver: rpc not supported for learner");
+  assert.deepEqual(summaries(learner), []);
+  alarms = null;
+  assert.deepEqual(summaries(learner), ["Doctor could not read the alarms"]);
 });
 
 test("without a quorum, a member that times out may be waiting, and none can be replaced", () => {

@@ -12,6 +12,7 @@ import {
   unreachedMember,
 } from "../../evidence/evidence.ts";
 import { sampleWrites } from "../../evidence/write-sample.ts";
+import { latestAlarms } from "./alarms.ts";
 import { localCertificates, presentedCertificate } from "./certificates.ts";
 import { collectMigration } from "./collect-migration.ts";
 import { MemberProbe, type Reading } from "./member-probe.ts";
@@ -57,14 +58,14 @@ export async function collect(
     targets.map(({ probe, reading }) => (before.has(probe) ? probe.read() : reading)),
   );
 
-  progress.show("Reading alarms and certificates");
+  progress.show("Reading certificates");
   const memberList = commonList(after) ?? firstList;
   const tls = connection.tls?.() ?? {};
   const handshake = { tls, timeoutMs: flags.durationMs("dial-timeout") };
   const revisions = after.flatMap(({ values }) => values?.["revision"] ?? []);
   const members = await Promise.all(
     targets.map(async ({ probe }, index): Promise<MemberEvidence> => {
-      const { values, ...reading } = after[index]!;
+      const { values, alarms: _alarms, ...reading } = after[index]!;
       const expected =
         memberList?.filter(
           ({ clientUrls }) => clientUrls.includes(probe.url) || clientUrls.includes(probe.endpoint),
@@ -102,7 +103,7 @@ export async function collect(
       a.name.localeCompare(b.name, "en"),
     ),
     memberList,
-    alarms: await alarmsOf(serving?.probe),
+    alarms: latestAlarms(after),
     writes,
     certificates: localCertificates(tls),
     migration: flags.bool("migration")
@@ -220,17 +221,6 @@ async function observe(
   sampling.abort();
   signal.throwIfAborted();
   return await writes;
-}
-
-async function alarmsOf(probe: MemberProbe | undefined): Promise<Evidence["alarms"]> {
-  const response = await probe?.attempt((etcd) => etcd.raw.maintenance.alarm({}));
-  const names = ["NONE", "NOSPACE", "CORRUPT"];
-  return (
-    response?.alarms.map(({ memberID, alarm }) => ({
-      memberId: memberID.toString(16),
-      alarm: names[alarm] ?? String(alarm),
-    })) ?? null
-  );
 }
 
 async function hashOf(probe: MemberProbe, revision: number): Promise<MemberEvidence["hash"]> {

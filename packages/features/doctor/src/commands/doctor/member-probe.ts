@@ -11,11 +11,13 @@ import type { Etcd } from "@kvorum/library";
 import { HttpClient } from "@kvorum/net";
 import type { etcdserverpb } from "@kvorum/proto";
 import {
+  type Evidence,
   type ListedMember,
   listedMembers,
   type MemberEvidence,
   type Values,
 } from "../../evidence/evidence.ts";
+import { alarmsOfMetrics, alarmsOfStatus } from "./alarms.ts";
 
 export type Reading = Pick<
   MemberEvidence,
@@ -30,6 +32,7 @@ export type Reading = Pick<
 > & {
   /** Null if the endpoint did not respond. */
   readonly values: Values | null;
+  readonly alarms: Evidence["alarms"];
 };
 
 export class MemberProbe {
@@ -88,7 +91,9 @@ export class MemberProbe {
     ]);
     // A /metrics page alone does not prove that the server is etcd.
     const isReached = status !== null || (metrics !== null && metrics.id !== null);
+    const listedAlarms = this.isKvorum ? alarmsOfMetrics(page.text!) : null;
     return {
+      alarms: status === null ? listedAlarms : alarmsOfStatus(status.errors),
       id: status?.header?.memberId.toString(16) ?? metrics?.id ?? null,
       clusterId: status?.header?.clusterId.toString(16) ?? null,
       version: status?.version ?? metrics?.version ?? null,
