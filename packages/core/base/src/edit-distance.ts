@@ -1,19 +1,18 @@
 /**
- * Returns the Levenshtein distance: the number of substitutions, insertions and deletions that turn
- * `a` into `b`.
+ * Whether at most `max` substitutions, insertions and deletions turn `a` into `b`. It is meant for a
+ * small `max`, with which it rejects most strings after a few characters.
  */
-export function editDistance(a: string, b: string): number {
-  let previous = Array.from({ length: b.length + 1 }, (_, j) => j);
-  for (let i = 1; i <= a.length; i++) {
-    const current = [i];
-    for (let j = 1; j <= b.length; j++) {
-      current.push(
-        a[i - 1] === b[j - 1]
-          ? previous[j - 1]!
-          : 1 + Math.min(previous[j]!, current[j - 1]!, previous[j - 1]!),
-      );
-    }
-    previous = current;
-  }
-  return previous[b.length]!;
+export function isWithinEdits(a: string, b: string, max: number): boolean {
+  if (Math.abs(a.length - b.length) > max) return false;
+  const matches = (i: number, j: number, edits: number): boolean => {
+    for (; i < a.length && a[i] === b[j]; i++) j++;
+    if (i >= a.length || j >= b.length) return a.length - i + (b.length - j) <= edits;
+    if (edits === 0) return false;
+    return (
+      matches(i + 1, j + 1, edits - 1) ||
+      matches(i + 1, j, edits - 1) ||
+      matches(i, j + 1, edits - 1)
+    );
+  };
+  return matches(0, 0, max);
 }

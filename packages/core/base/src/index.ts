@@ -25,7 +25,7 @@ export {
 } from "./bytes.ts";
 export { CallerQueue, type QueuedWork, type QueueStatus } from "./caller-queue.ts";
 export { type Crc32c, carryCrc32c, crc32c, crc32cRange } from "./crc32c.ts";
-export { editDistance } from "./edit-distance.ts";
+export { isWithinEdits } from "./edit-distance.ts";
 export { messageOf } from "./error-message.ts";
 export { missingGoFixes, nextPatchRelease } from "./go-patch-releases.ts";
 export { jsonString, jsonStrings, quoteBytes, quotedEnd, quoteText, unquote } from "./go-quote.ts";

@@ -4,7 +4,7 @@
  * assumed to take a value, because its type is not known yet.
  */
 
-import { editDistance } from "@kvorum/base";
+import { isWithinEdits } from "@kvorum/base";
 import type { Command } from "./command.ts";
 import type { FlagSpec } from "./flags.ts";
 
@@ -84,5 +84,5 @@ export function suggestions(commands: readonly Command[], typed: string): string
   return commands
     .filter((command) => command.isHidden !== true)
     .map((command) => command.name)
-    .filter((name) => editDistance(lower, name) <= SUGGESTION_DISTANCE || name.startsWith(lower));
+    .filter((name) => isWithinEdits(lower, name, SUGGESTION_DISTANCE) || name.startsWith(lower));
 }

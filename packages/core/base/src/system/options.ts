@@ -6,7 +6,7 @@
  * changes what the call does. Any other unknown option produces one process warning.
  */
 
-import { editDistance } from "../edit-distance.ts";
+import { isWithinEdits } from "../edit-distance.ts";
 
 /** Describes the valid values of one option or argument. */
 export interface Rule {
@@ -145,9 +145,7 @@ function normalize(name: string): string {
 function isTypo(given: string, known: string): boolean {
   if (known.length < 4 || given[0] !== known[0]) return false;
   const letters = (name: string): string => name.split("").sort().join("");
-  return (
-    letters(given) === letters(known) || editDistance(given, known) <= (known.length < 8 ? 1 : 2)
-  );
+  return letters(given) === letters(known) || isWithinEdits(given, known, known.length < 8 ? 1 : 2);
 }
 
 /** Bounds the memory of warnOnce() if option names come from user input. */

@@ -7,7 +7,7 @@
  * defaults.
  */
 
-import { decodeTextFile, editDistance, ValueError } from "@kvorum/base";
+import { decodeTextFile, isWithinEdits, ValueError } from "@kvorum/base";
 import { goErrorText } from "@kvorum/telemetry";
 import { ConfigFileError } from "./config-file-error.ts";
 import { type Section, sectionPath, sections } from "./config-sections.ts";
@@ -167,7 +167,7 @@ function unknownKey(written: string, path: readonly string[], known: readonly st
     .replaceAll("_", "-");
   const meant =
     known.find((name) => name === normalized) ??
-    known.find((name) => editDistance(normalized, name) <= MAX_TYPO_DISTANCE);
+    known.find((name) => isWithinEdits(normalized, name, MAX_TYPO_DISTANCE));
   return meant === undefined
     ? { level: "info", message: NO_EFFECT, fields: { key } }
     : { level: "warn", message: NO_EFFECT, fields: { key, "did-you-mean": meant } };
