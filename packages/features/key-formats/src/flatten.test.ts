@@ -49,6 +49,7 @@ test("an ambiguous or invalid document is rejected with its lines", () => {
     ["a: &a [*a]", /contains itself/],
     ["a: &a {<<: *a}", /contains itself/],
     [`${"[".repeat(65)}${"]".repeat(65)}`, /64 levels/],
+    [`? ${"p".repeat(4096)}\n: {a: 1}`, /Line 2 has parents whose names exceed 4096/],
   ] as const)
     assert.throws(() => flat(text), message);
   assert.throws(() => flat('{"password": hunter}', "a.json"), /not valid JSON(?!.*hunter)/);

@@ -15,6 +15,8 @@ import { losesText, parseYaml } from "./yaml.ts";
 
 /** Includes the levels that aliases and merge keys add, so it also stops a cycle. */
 const MAX_DEPTH = 64;
+/** Every key repeats the names of its parents, and V8's maps are slow for very long strings. */
+const MAX_FOLDER_CHARS = 4096;
 
 interface Child {
   /** Null for a key without a colon, as in `{a}`. */
@@ -118,6 +120,8 @@ export function flatten(text: string, document?: number) {
 
   function walk(children: Map<string, Child>, folder: string, depth: number): void {
     for (const [name, child] of children) {
+      if (folder.length > MAX_FOLDER_CHARS)
+        throw invalid(child.line, `has parents whose names exceed ${MAX_FOLDER_CHARS} characters`);
       const node = resolve(child.node);
       const nested = childrenOf(node, depth + 1);
       if (nested.size > 0) walk(nested, `${folder}${name}/`, depth + 1);
