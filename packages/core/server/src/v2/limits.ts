@@ -20,3 +20,8 @@ export const TOKEN_TTL_SECONDS = 7 * 24 * 3600;
  * listing temporarily holds further copies of the data.
  */
 export const V2_HEAP_SHARE = 1 / 8;
+/**
+ * The maximum total length of the paths of a written key's parents. Each directory stores its whole
+ * path, so the memory that a key needs grows with the square of its depth.
+ */
+export const MAX_PARENT_PATHS_BYTES = 8 << 20;

@@ -16,6 +16,12 @@ test("v2 writes obey --max-request-bytes", async (t) => {
   assert.match(text, /request is too large/);
 });
 
+test("a v2 key whose parent directories would take megabytes is rejected", async (t) => {
+  const server = await new MemoryServer(t).start();
+  assert.equal((await put(server, `${"directory/".repeat(990)}k`, 1)).status, 201);
+  assert.equal((await put(server, `${`${"d".repeat(30)}/`.repeat(990)}k`, 1)).status, 413);
+});
+
 test("v2 writes obey the quota and NOSPACE, but deletes and refreshes do not", async (t) => {
   const server = await new MemoryServer(t).start({ flags: ["--quota-backend-bytes=500000"] });
   assert.equal((await put(server, "a", 10)).status, 201);

@@ -9,7 +9,7 @@
 import { RequestError } from "@kvorum/proto";
 import type { KeyspaceRequest } from "@kvorum/store";
 import type { ExchangeOrigin } from "./exchange-origin.ts";
-import { V2_HEAP_SHARE } from "./limits.ts";
+import { MAX_PARENT_PATHS_BYTES, V2_HEAP_SHARE } from "./limits.ts";
 import type { V2Member } from "./v2-member.ts";
 
 type Member = Pick<
@@ -64,6 +64,7 @@ export class WriteAdmission {
     const { path = "", value = "", previousValue = "" } = request;
     const requestBytes = path.length + value.length + previousValue.length;
     if (requestBytes > member.maxRequestBytes) return new RequestError("RequestTooLarge");
+    if (parentPathsBytes(path) > MAX_PARENT_PATHS_BYTES) return new RequestError("RequestTooLarge");
     if (store.alarms.hasNoSpace) return new RequestError("NoSpace");
     if (growthBytes > 0) {
       const sizeBytes = store.keyspace.sizeBytes + this.#pendingBytes + growthBytes;
@@ -73,4 +74,10 @@ export class WriteAdmission {
     // The backend stores both the node and its history event.
     return member.admitWrite(growthBytes + requestBytes) ? null : new RequestError("NoSpace");
   }
+}
+
+function parentPathsBytes(path: string): number {
+  let bytes = 0;
+  for (let end = path.indexOf("/"); end >= 0; end = path.indexOf("/", end + 1)) bytes += end;
+  return bytes;
 }
