@@ -14,8 +14,8 @@ import type { RedirectFilter, Waiter } from "../common/interfaces.ts";
 import { MAX_RETAINED_BYTES } from "../common/limits.ts";
 import { type LossCause, mayResubmit } from "./resubmission-rule.ts";
 
-/** Only a call's writes and lease grants can be bound to a term. */
-export type ProposalKind = "write" | "lease grant" | "unbindable";
+/** Only a call's writes can be bound to a term. */
+export type ProposalKind = "write" | "unbindable";
 
 /**
  * - `queued`: waiting in the inbox. Any other state can follow.
@@ -247,15 +247,13 @@ export class PendingRequests {
 
   /**
    * Marks the member's own proposals that are in flight as orphaned, because the leader was lost.
-   * Clients' writes are exempt, because a late one could overwrite the client's next write.
-   * An unbound lease grant is not exempt: it overwrites nothing, and clients retry it.
+   * Clients' writes are exempt, because a late one could overwrite the client's next write,
+   * and a late lease grant could recreate a lease that the client has since revoked.
    */
   markOrphaned(): void {
     this.#orphanedIds = [];
-    for (const { idLow, kind, state } of this.#pending) {
-      if (state === "queued") continue;
-      const isUnboundGrant = kind === "lease grant" && state === "unbound";
-      if (!this.isFromClient(idLow) || isUnboundGrant) this.#orphanedIds.push(idLow);
+    for (const { idLow, state } of this.#pending) {
+      if (state !== "queued" && !this.isFromClient(idLow)) this.#orphanedIds.push(idLow);
     }
   }
 

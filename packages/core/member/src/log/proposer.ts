@@ -170,6 +170,5 @@ export class Proposer implements Proposing {
 
 function kindOf(field: number | null, { origin }: Waiter): ProposalKind {
   // A late alarm request could raise or clear an alarm after its cause has changed.
-  if (origin === undefined || field === RequestField.ALARM) return "unbindable";
-  return field === RequestField.LEASE_GRANT ? "lease grant" : "write";
+  return origin === undefined || field === RequestField.ALARM ? "unbindable" : "write";
 }

@@ -43,7 +43,7 @@ function setUp() {
     reject() {},
   });
   /** Proposes request `id` at the time `id`. */
-  function add(id: number, { isFromClient = true, bytes = 1, isLeaseGrant = false } = {}) {
+  function add(id: number, { isFromClient = true, bytes = 1 } = {}) {
     const waiter = {
       isWanted: true,
       origin: isFromClient
@@ -52,8 +52,7 @@ function setUp() {
       settled() {},
       failed: ({ code }: RequestError) => void events.push(`${id} ${code}`),
     };
-    const kind = isLeaseGrant ? "lease grant" : "write";
-    proposals.add(id, waiter, id, isFromClient ? kind : "unbindable");
+    proposals.add(id, waiter, id, isFromClient ? "write" : "unbindable");
     inbox.add(id, new Uint8Array(bytes).fill(id, 0, 1));
     return waiter;
   }
@@ -248,18 +247,18 @@ test("a client's unbound write fails early only if this member was its leader", 
   assert.deepEqual(submit(), ["5 TimeoutDueToLeaderFail"]);
 });
 
-test("after a lost leader, an unbound lease grant fails early, and a bound one is resubmitted", () => {
+test("after a lost leader, an unbound write keeps waiting, and a bound one is resubmitted", () => {
   const { state, proposals, add, submit, nextTerm } = setUp();
   state.mayHaveGo = true;
-  add(1, { isLeaseGrant: true });
+  add(1);
   submit();
   state.mayHaveGo = false;
-  add(2, { isLeaseGrant: true });
+  add(2);
   submit();
   proposals.markOrphaned();
   nextTerm();
   proposals.failOrphaned();
-  assert.deepEqual(submit(), ["1 TimeoutDueToLeaderFail", "bound 2"]);
+  assert.deepEqual(submit(), ["bound 2"]);
 });
 
 test("writes beyond the limit on retained bytes are unbound, and finished ones free their share", () => {

@@ -49,7 +49,6 @@ export class SubmittedWrites {
 
   follow(member: Member, node: RawNode): void {
     const byId = new Map<number, Submission>();
-    const unbound = new Set<number>();
     const seen = new WeakSet<Uint8Array>();
     const parser = new EntryParser();
     const proposeEntries = node.propose.bind(node);
@@ -57,7 +56,6 @@ export class SubmittedWrites {
       for (const data of entries) {
         parser.parse(data);
         const idLow = Number(BigInt.asUintN(48, parser.requestId));
-        if (!isBound) unbound.add(idLow);
         const write = writes.get(idLow);
         if (write !== undefined) {
           this.#checkAbandoned(write, member.nowMs);
@@ -72,9 +70,7 @@ export class SubmittedWrites {
       }
       return proposeEntries(entries, isBound);
     };
-    const writes = followClientWrites(member, (idLow, code, isGrant) => {
-      // An unbound lease grant may be applied late, because it overwrites nothing.
-      if (isGrant && unbound.has(idLow)) return;
+    const writes = followClientWrites(member, (idLow, code) => {
       const submission = byId.get(idLow);
       if (submission !== undefined) submission.failure = { code, index: this.#appliedIndex };
     });
@@ -120,7 +116,7 @@ export class SubmittedWrites {
  */
 function followClientWrites(
   member: Member,
-  report: (idLow: number, code: string, isGrant: boolean) => void,
+  report: (idLow: number, code: string) => void,
 ): ReadonlyMap<number, ClientWrite> {
   const writes = new Map<number, ClientWrite>();
   const pending = capturePendingRequests(member);
@@ -133,7 +129,7 @@ function followClientWrites(
     waiter.failed = (error) => {
       const isEarly = member.nowMs - nowMs < member.requestTimeoutMs;
       if (isEarly && error.code !== "Stopped" && error.code !== "Timeout")
-        report(idLow, error.code, kind === "lease grant");
+        report(idLow, error.code);
       failed(error);
     };
   };
