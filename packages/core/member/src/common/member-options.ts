@@ -61,11 +61,6 @@ export interface MemberSettings {
   /** Null disables automatic compaction. */
   readonly autoCompaction: AutoCompactionPolicy | null;
   /**
-   * Feature gate FastLeaseKeepAlive: if the lease exists, it is renewed without waiting for
-   * committed entries to be applied.
-   */
-  readonly fastLeaseKeepAlive: boolean;
-  /**
    * Feature gate LeaseCheckpoint: checkpoints the remaining TTL of long leases every five minutes.
    */
   readonly leaseCheckpoints?: boolean;

@@ -13,7 +13,7 @@ const WANTED = () => true;
 /** The encoded `keys` field of a LeaseTimeToLiveResponse. */
 const KEYS = Uint8Array.of(0x2a, 2, 0x61, 0xff);
 
-function member(fields: { isFast?: boolean } = {}) {
+function member() {
   const time = new FakeTime();
   const requests = new FakePeerRequests();
   const state = {
@@ -26,6 +26,7 @@ function member(fields: { isFast?: boolean } = {}) {
     outcome: 60 as RenewOutcome,
     outcomes: new Map<bigint, RenewOutcome>(),
     hasCheckpoint: false,
+    revoking: new Set<bigint>(),
     settled: [] as (() => void)[],
     forgotten: [] as bigint[],
     confirm: (_waitsForApply: boolean) => Promise.resolve(true),
@@ -65,7 +66,7 @@ function member(fields: { isFast?: boolean } = {}) {
     },
     stepKeys: 1,
     requestTimeoutMs: 7000,
-    isFast: fields.isFast ?? false,
+    isRevoking: (id) => state.revoking.has(id),
   });
   return { time, requests, state, leases };
 }
@@ -279,9 +280,10 @@ test("renewHere() waits for an expired lease to be revoked", async () => {
   assert.equal(demoted.outcome, "NotPrimaryLessor");
 });
 
-test("renewHere() waits up to one second for committed entries to be applied", async () => {
+test("renewHere() waits up to one second for an entry that may grant the lease", async () => {
   const { leases, state, time } = member();
   state.isLeader = true;
+  state.exists = false;
   state.applied = 9;
   const renewed = watched(leases.renewHere(ID));
   await time.advanceSettled(500);
@@ -298,8 +300,8 @@ test("renewHere() waits up to one second for committed entries to be applied", a
   assert.equal(time.waitingCount, 0);
 });
 
-test("renewHere() renews a known lease immediately with FastLeaseKeepAlive", async () => {
-  const { leases, state, time } = member({ isFast: true });
+test("renewHere() renews a known lease without waiting for unapplied entries", async () => {
+  const { leases, state, time } = member();
   state.isLeader = true;
   state.applied = 9;
   assert.equal(await leases.renewHere(ID), 60);
@@ -397,7 +399,7 @@ test("timeToLive() retries if the keys in a peer's response cannot be decoded", 
 
 /** A leader, and a follower that forwards batches to it. */
 function pair() {
-  const leader = member({ isFast: true });
+  const leader = member();
   leader.state.isLeader = true;
   const follower = member();
   follower.requests.responses.set(URL, {
@@ -420,6 +422,26 @@ for (const role of ["leader", "follower"] as const) {
     for (const resolve of round) resolve(true);
     await settled();
     assert.ok(renewals.every(({ outcome }) => outcome === 60));
+  });
+
+  test(`a renewal on a ${role} waits only for an unapplied revocation of its own lease`, async () => {
+    const members = pair();
+    const { state } = members.leader;
+    let apply = (): void => {};
+    const applied = new Promise<boolean>((resolve) => {
+      apply = () => resolve(true);
+    });
+    state.confirm = (waitsForApply) => (waitsForApply ? applied : Promise.resolve(true));
+    state.revoking = new Set([1n, 2n]);
+    const renewals = [1n, 2n, 3n].map((id) => watched(members[role].leases.renew(id, WANTED)));
+    const outcomes = () => renewals.map(({ outcome }) => outcome);
+    await settled();
+    assert.deepEqual(outcomes(), ["waiting", "waiting", 60]);
+    // The second revocation is denied.
+    state.outcomes.set(1n, "unknown");
+    apply();
+    await settled();
+    assert.deepEqual(outcomes(), ["LeaseNotFound", 60, 60]);
   });
 
   test(`unknown and expired leases do not delay other renewals on a ${role}`, async () => {

@@ -63,11 +63,8 @@ export interface LeaseForwardingPorts extends LeaderForwardingPorts {
   readonly confirmLeading: (options: { readonly waitsForApply: boolean }) => Promise<boolean>;
   /** Clears the leases' checkpoints through the log. */
   readonly clearCheckpoints: (leaseIds: readonly bigint[]) => Promise<void>;
-  /**
-   * The FastLeaseKeepAlive feature gate. If true, a known lease is renewed without waiting for
-   * committed entries to be applied.
-   */
-  readonly isFast: boolean;
+  /** Whether an entry that is committed but not applied revokes the lease. */
+  readonly isRevoking: (id: bigint) => boolean;
 }
 
 export interface LeaseQuery {
@@ -100,8 +97,8 @@ export class LeaseForwarding implements Leases {
   }
 
   renewNow(id: bigint): number | null {
-    const { lessor, clock, isSoleLeader } = this.#ports;
-    if (!isSoleLeader() || lessor().hasCheckpoint(id)) return null;
+    const { lessor, clock, isSoleLeader, isRevoking } = this.#ports;
+    if (!isSoleLeader() || lessor().hasCheckpoint(id) || isRevoking(id)) return null;
     const outcome = lessor().renew(id, clock.monotonicMs());
     return typeof outcome === "number" ? outcome : null;
   }
@@ -209,13 +206,12 @@ export class LeaseForwarding implements Leases {
    * `RenewalBatch` describes. Rejects with NotPrimaryLessor, TimeoutWaitAppliedIndex or Stopped.
    */
   async renewBatchHere({ ids, waitsForApply }: RenewalBatch): Promise<readonly number[]> {
-    const { lessor, isLeader, isSoleLeader, clearCheckpoints, isFast } = this.#ports;
+    const { lessor, isLeader, isSoleLeader, clearCheckpoints, isRevoking } = this.#ports;
     if (!isLeader()) throw new RequestError("NotPrimaryLessor");
-    if (!isFast) await this.#forwarding.catchUp();
     let ttls = this.#restartTtls(ids);
     if (waitsForApply) {
-      // An entry that has not been applied yet may grant the lease.
-      if (ttls.includes(0)) {
+      // An entry that has not been applied yet may grant or revoke the lease.
+      if (ttls.includes(0) || ids.some(isRevoking)) {
         await this.#confirmLeading({ waitsForApply: true });
         ttls = this.#restartTtls(ids);
       }
@@ -228,7 +224,9 @@ export class LeaseForwarding implements Leases {
       }
     } else {
       ttls = ttls.map((ttl, at) =>
-        ttl === 0 || lessor().hasCheckpoint(ids[at]!) ? RENEWAL_DEFERRED : ttl,
+        ttl === 0 || lessor().hasCheckpoint(ids[at]!) || isRevoking(ids[at]!)
+          ? RENEWAL_DEFERRED
+          : ttl,
       );
     }
     if (ttls.some((ttl) => ttl > 0) && !isSoleLeader()) {

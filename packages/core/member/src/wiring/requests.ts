@@ -9,6 +9,7 @@ import { Promotions } from "../cluster/promotions.ts";
 import type { LeaderForwardingPorts } from "../leadership/leader-forwarding.ts";
 import { LeaseCheckpoints } from "../leases/lease-checkpoints.ts";
 import { LeaseForwarding } from "../leases/lease-forwarding.ts";
+import { PendingRevocations } from "../leases/pending-revocations.ts";
 import { AppliedLog } from "../log/applied-log.ts";
 import { LinearizableReads } from "../log/linearizable-reads.ts";
 import { Proposer } from "../log/proposer.ts";
@@ -63,6 +64,7 @@ export function createRequests(
   );
 
   const leaseCheckpoints = new LeaseCheckpoints({ ...context, leadership, proposer, releases });
+  const revocations = new PendingRevocations(context.disk.log, loop);
   const leases = stops.tasks.use(
     new LeaseForwarding({
       ...way,
@@ -74,7 +76,7 @@ export function createRequests(
       clearCheckpoints: (ids) => leaseCheckpoints.clear(ids),
       runSliced: (job) => new Promise((resolve, reject) => void jobs.run(job, resolve, reject)),
       stepKeys: store.readSizes.sliceKeys,
-      isFast: settings.fastLeaseKeepAlive,
+      isRevoking: (id) => revocations.has(id),
     }),
   );
   return {

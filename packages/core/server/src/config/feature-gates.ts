@@ -21,7 +21,7 @@ export const featureGates = {
   FastLeaseKeepAlive: {
     stage: "BETA",
     enabled: true,
-    help: "Renew an existing lease without waiting for committed entries to be applied.",
+    help: "Accepted for compatibility; has no effect.",
   },
   InitialCorruptCheck: {
     stage: "ALPHA",

@@ -31,7 +31,6 @@ export function toMemberSettings(
     fastFailover: config.fastFailover,
     corruptCheckMs: config.corruptCheckTimeMs,
     compactHashCheckMs: config.featureGates.CompactHashCheck ? config.compactHashCheckTimeMs : 0,
-    fastLeaseKeepAlive: config.featureGates.FastLeaseKeepAlive,
     leaseCheckpoints: config.featureGates.LeaseCheckpoint,
     leaseCheckpointsPersist: config.featureGates.LeaseCheckpointPersist,
     priorityRequests: config.featureGates.PriorityRequest,

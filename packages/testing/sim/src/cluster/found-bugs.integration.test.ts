@@ -472,7 +472,6 @@ const slowDiskSettings = {
   heartbeatIntervalMs: 100,
   electionTimeoutMs: 1000,
   preVote: true,
-  fastLeaseKeepAlive: false,
 };
 
 test("Members elect a leader even if each sync takes longer than an election timeout", async () => {

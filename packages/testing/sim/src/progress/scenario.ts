@@ -19,7 +19,6 @@ export async function startScenario(seed: number, settings: Partial<Plan["settin
     snapshotCatchUpEntries: 100_000,
     quotaBackendBytes: 0,
     autoCompaction: null,
-    fastLeaseKeepAlive: true,
     corruptCheckMs: 0,
     compactHashCheckMs: 0,
     ...settings,

@@ -151,7 +151,6 @@ export function makePlan(seed: number, durationMs = 6000): Plan {
     compactionBatchLimit: random.pick([5, 50, 1000]),
     compactionSleepIntervalMs: random.pick([1, 10]),
     autoCompaction: random.chance(1, 6) ? { mode: "revision", keepRevisions: 50 } : null,
-    fastLeaseKeepAlive: random.chance(1, 2),
     corruptCheckMs: random.chance(1, 4) ? 1000 : 0,
     compactHashCheckMs: random.chance(1, 4) ? 700 : 0,
     downgradeCheckMs: 5000,

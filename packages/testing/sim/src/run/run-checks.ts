@@ -7,7 +7,6 @@ import { AuthStates } from "../checks/auth-states.ts";
 import { AutomaticCompactions } from "../checks/automatic-compactions.ts";
 import { checkClientPermissions } from "../checks/client-permissions.ts";
 import { ClusterVersions } from "../checks/cluster-versions.ts";
-import { LeaderLag } from "../checks/leader-lag.ts";
 import { LeaseDeadlines } from "../checks/lease-deadlines.ts";
 import { checkLockGrants } from "../checks/lock-grants.ts";
 import { checkStoreAgainstLog, RaftInvariants } from "../checks/raft-invariants.ts";
@@ -43,7 +42,6 @@ export class RunChecks {
   readonly #loop: RunLoop;
   readonly #cluster: SimulatedCluster;
   readonly #invariants = new RaftInvariants();
-  readonly #leaderLag = new LeaderLag();
   readonly #applied: AppliedLog;
   readonly #writes: SubmittedWrites;
   readonly #states: ReplicatedStates;
@@ -83,17 +81,13 @@ export class RunChecks {
   }
 
   #checkStep(): void {
-    let highestIndex = 0;
     try {
-      for (const { life, member } of this.#cluster.members) {
+      for (const { life } of this.#cluster.members) {
         if (life?.node != null && life.process.isAlive) this.#invariants.check(life.node);
-        highestIndex = Math.max(highestIndex, member?.store.appliedIndex ?? 0);
       }
     } catch (error) {
       this.#loop.violate(String(error));
     }
-    const leaderIndex = this.#cluster.leader()?.member?.store.appliedIndex ?? 0;
-    this.#leaderLag.observe(this.#loop.nowMs, leaderIndex, highestIndex);
     const earlyDeadline = this.leaseDeadlines.check();
     if (earlyDeadline !== null) this.#loop.violate(earlyDeadline);
     if (this.#cluster.violations.length > 0) this.#loop.isFinished = true;
@@ -173,8 +167,6 @@ export class RunChecks {
     const report = checkHistory(history, {
       fastestServerClock: this.#plan.maxClockRate,
       toleranceMs: 1,
-      mayMissRevocation: (revokedMs, sentMs) =>
-        this.#plan.settings.fastLeaseKeepAlive && this.#leaderLag.covers(revokedMs, sentMs),
       ...(this.deliveredThrough === null ? {} : { deliveredThrough: this.deliveredThrough }),
     });
     if (report.violations.length > 0) {

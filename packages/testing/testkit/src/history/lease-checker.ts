@@ -27,11 +27,6 @@ import type { Violation, ViolationKind } from "./violation.ts";
 export interface LeaseCheckOptions extends LeaseTiming {
   /** Defaults to 50. */
   readonly maxViolations?: number;
-  /**
-   * Whether a renewal that was sent at `sentMs` may be unaware of a LeaseRevoke that was
-   * acknowledged at `revokedMs`. By default, none may.
-   */
-  readonly mayMissRevocation?: (revokedMs: number, sentMs: number) => boolean;
 }
 
 /** Evidence that a lease had expired or been revoked. */
@@ -68,7 +63,7 @@ export function checkLeases(
     if (lease.grants.length !== 1) continue;
     const ends = endsSeen(lease, report.leaseEnds, observations);
     for (const end of ends) checkEarly(lease, end, options, add);
-    checkEnded(lease, ends, options, add);
+    checkEnded(lease, ends, add);
   }
   checkKeys(history, report, leases, add);
   return violations;
@@ -127,14 +122,8 @@ function checkEarly(lease: LeaseHistory, end: EndSeen, options: LeaseCheckOption
 }
 
 /** Checks that no keep-alive succeeds after a revocation or an observed expiry. */
-function checkEnded(
-  lease: LeaseHistory,
-  ends: readonly EndSeen[],
-  options: LeaseCheckOptions,
-  add: Add,
-): void {
+function checkEnded(lease: LeaseHistory, ends: readonly EndSeen[], add: Add): void {
   let endedAt = Number.POSITIVE_INFINITY;
-  let revokedMs: number | null = null;
   let how = "";
   let operations: readonly number[] = [];
   for (const end of ends) {
@@ -143,13 +132,11 @@ function checkEnded(
   for (const revoke of lease.revokes) {
     if (revoke.outcome !== "done" || revoke.endedAt! >= endedAt) continue;
     endedAt = revoke.endedAt!;
-    revokedMs = revoke.endedMs!;
     how = "it was revoked";
     operations = [revoke.id];
   }
   for (const keepAlive of lease.keepAlives) {
     if (keepAlive.calledAt <= endedAt || (keepAlive.response?.TTL ?? 0) <= 0) continue;
-    if (revokedMs !== null && options.mayMissRevocation?.(revokedMs, keepAlive.calledMs)) continue;
     const text = `${operationText(keepAlive as Operation)}: answered TTL ${keepAlive.response!.TTL} after ${how}`;
     add("lease ended", text, [keepAlive.id, ...operations]);
   }
