@@ -90,6 +90,24 @@ export const errorTable = {
     text: "etcdserver: memory limit exceeded",
     outcome: "did not happen",
   },
+  /** Specific to Kvorum: applying the transaction would stall or exhaust every member. */
+  TxnTooExpensive: {
+    status: GrpcStatus.InvalidArgument,
+    text: "etcdserver: txn request covers too much data; split it, or avoid overlapping ranges",
+    outcome: "did not happen",
+  },
+  /** Specific to Kvorum: only the HTTP APIs that buffer a whole response have this limit. */
+  TxnResponseTooLarge: {
+    status: GrpcStatus.ResourceExhausted,
+    text: "etcdserver: txn response would be too large",
+    outcome: "did not happen",
+  },
+  /** Specific to Kvorum: each grant rewrites the whole role. */
+  RoleTooLarge: {
+    status: GrpcStatus.FailedPrecondition,
+    text: "etcdserver: role has too many permissions; grant a prefix, or use another role",
+    outcome: "did not happen",
+  },
   /** Specific to Kvorum: the v2 store has used up its share of the heap. */
   V2StoreFull: {
     status: GrpcStatus.ResourceExhausted,

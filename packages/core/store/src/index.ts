@@ -55,6 +55,7 @@ export {
   type RecordBatch,
 } from "./kv/record-batch.ts";
 export { checkDeleteRange, checkTxn, isReadOnlyTxn, isSerializableTxn } from "./kv/txn-check.ts";
+export { hasRanges } from "./kv/txn-size.ts";
 export { CHECKPOINTS_PER_ENTRY } from "./lease/lease-limits.ts";
 export { Lessor, leaseKey, type RenewOutcome } from "./lease/lessor.ts";
 export { visitPackedKeys } from "./lease/packed-keys.ts";

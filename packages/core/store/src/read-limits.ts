@@ -35,3 +35,9 @@ export const SORT_SLICE_STEPS = 20_000;
  * again for each comparison.
  */
 export const SORT_CACHE_BYTES = 32 * 1024 * 1024;
+
+/**
+ * The reads of one write may take this many slices, or return as many times `chunkBytes`, while the
+ * write is applied. Further reads are deferred (`WriteReads`).
+ */
+export const WRITE_READ_SLICES = 16;

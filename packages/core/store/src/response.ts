@@ -2,6 +2,7 @@
 
 import type { RequestError, raftpb } from "@kvorum/proto";
 import type { KeyspaceOutcome } from "./keyspace-v2/keyspace-request.ts";
+import type { DeferredResponse } from "./kv/write-reads.ts";
 
 /**
  * The response to one request.
@@ -13,6 +14,11 @@ export interface StoreResponse {
   /** header.revision, or 0 if the header has none. */
   readonly revision: number;
   readonly body: Uint8Array;
+  /**
+   * Set if a write has deferred reads. `body` then lacks their results, and must not be sent to a
+   * client. `Store.pinRead` produces the complete response.
+   */
+  readonly deferred?: DeferredResponse;
 }
 
 /** The result of applying one log entry. */
@@ -26,10 +32,7 @@ export interface ApplyOutcome {
   readonly requestId: bigint;
   /** Null for replays, empty entries, conf changes and failures. */
   readonly response: StoreResponse | null;
-  /**
-   * Set if the request failed. A failed request leaves the state unchanged, unless the error is
-   * NoSpace and `raiseNoSpace` is set.
-   */
+  /** Set if the request failed. A failed request leaves the state unchanged. */
   readonly error: RequestError | null;
   /**
    * For ConfChange entries, the change to pass to raft. A rejected change (`error` is set) has node
@@ -37,8 +40,8 @@ export interface ApplyOutcome {
    */
   readonly confChange: raftpb.ConfChange | null;
   /**
-   * Whether the write exceeded the quota. If so, the member must propose the NOSPACE alarm for
-   * itself.
+   * Whether the write succeeded but exceeded the quota. If so, the member must propose the NOSPACE
+   * alarm for itself.
    */
   readonly raiseNoSpace: boolean;
   /**

@@ -245,6 +245,12 @@ test("a transaction cannot make the member buffer an unbounded response", async 
   assert.match(json.detail, /in pages with GET \/api\/v1\/range/);
   const page = (await api.send("GET /range?prefix=large/")).json;
   assert.deepEqual([page.entries.length, typeof page.cursor], [4, "string"]);
+  const writeAndRead = (prefix: string) =>
+    api.send("POST /txn", { body: { do: [{ put: "done", value: "" }, { getAll: { prefix } }] } });
+  const rejected = (await writeAndRead("large/")).json;
+  assert.deepEqual([rejected.code, rejected.outcome], ["ResponseTooLarge", "did not happen"]);
+  assert.equal((await api.send("GET /keys/done")).status, 404);
+  assert.equal((await writeAndRead("large/1")).json.succeeded, true);
 });
 
 test("a range is not deleted if a safeguard is in the body or a header", async (t) => {

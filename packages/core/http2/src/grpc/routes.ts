@@ -66,6 +66,11 @@ export interface Peer {
 
 /** A call with one request and one response. Only one of the response methods takes effect. */
 export interface UnaryCall extends CallContext {
+  /**
+   * Returns the size limit of the response, for a handler that enforces it before it writes. The
+   * call then tolerates a larger response, because keys can grow before the write is applied.
+   */
+  claimResponseLimit?(): number;
   /** Responds with status OK. `message` is copied before returning. */
   respond(message: Uint8Array): void;
   /**

@@ -1,7 +1,7 @@
 /**
- * Serves one Range or read-only Txn that is too large to run without yielding. The read waits for
- * memory, selects its keys, measures its records, and then sends them as fast as the client accepts
- * them. While it waits for the client it holds no backend transaction.
+ * Serves one Range, read-only Txn or write response that is too large to run without yielding. The
+ * read waits for memory, selects its keys, measures its records, and then sends them as fast as
+ * the client accepts them. While it waits for the client it holds no backend transaction.
  */
 
 import { CorruptionError, type Requester } from "@kvorum/base";
@@ -11,6 +11,7 @@ import type { PinnedRead, ReadRequest, Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { SlicedJobs } from "../background/sliced-jobs.ts";
 import type { RecordReaders } from "../common/record-readers.ts";
+import { MAX_TXN_BUDGETS, MAX_TXN_BYTES_PER_KEY } from "./limits.ts";
 import type { ReadBudget, ReadTicket } from "./read-budget.ts";
 import { RecordQueue } from "./record-queue.ts";
 
@@ -67,6 +68,8 @@ export class LargeRead {
   readonly #finished: () => void;
   #ticket: ReadTicket | null = null;
   #isAdmitted = false;
+  /** A write's response, which is pinned from the start because it cannot move to a later revision. */
+  readonly #written: PinnedRead | null;
   #read: PinnedRead | null = null;
   #queue: RecordQueue | null = null;
   // Time-sliced work in progress.
@@ -92,6 +95,7 @@ export class LargeRead {
     this.#request = request;
     this.caller = caller;
     this.#finished = finished;
+    this.#written = "reads" in request ? parts.store.pinRead(request) : null;
     this.#estimating = parts.store.estimateRead(request);
     caller.call.onCancel(() => this.#finish(() => {}, true));
   }
@@ -155,11 +159,13 @@ export class LargeRead {
 
   /**
    * Called before the store is replaced. If the keys are already selected, the read continues on a
-   * view of the old store. Otherwise it restarts.
+   * view of the old store. Otherwise it restarts, or fails if it is a write's response.
    */
   replacingStore(): void {
     this.#retaining = null;
-    if (this.#selecting !== null) this.#release();
+    const isSelected = this.#read !== null && this.#selecting === null;
+    if (this.#written !== null && !isSelected) this.fail(new RequestError("Timeout"));
+    else if (this.#selecting !== null) this.#release();
     else this.#read?.detach(this.#parts.backend, (bytes) => this.#ticket!.take(bytes));
   }
 
@@ -199,6 +205,12 @@ export class LargeRead {
 
   #enter(selectionBytes: number): void {
     const { budget, store } = this.#parts;
+    const maxTxnBytes = Math.max(
+      MAX_TXN_BUDGETS * budget.limitBytes,
+      MAX_TXN_BYTES_PER_KEY * store.indexedKeysCount,
+    );
+    if ("compare" in this.#request && selectionBytes > maxTxnBytes)
+      throw new RequestError("TxnTooExpensive");
     const bytes = selectionBytes + store.readSizes.chunkBytes;
     const { call } = this.caller;
     const start = (): void => {
@@ -214,7 +226,7 @@ export class LargeRead {
 
   #pin(): void {
     const { backend, logger, readers, store } = this.#parts;
-    const read = store.pinRead(this.#request);
+    const read = this.#written ?? store.pinRead(this.#request);
     this.#read = read;
     this.#selecting = read.select();
     this.#queue = new RecordQueue({
@@ -293,7 +305,7 @@ export class LargeRead {
   }
 
   #release(): void {
-    this.#read?.release();
+    (this.#read ?? this.#written)?.release();
     this.#queue?.close();
     this.#read = this.#queue = this.#selecting = this.#retaining = null;
   }

@@ -53,7 +53,7 @@ export class LargeReads {
 
   /**
    * Serves a Range or a read-only Txn. The request must have passed `checkRange` or `checkTxn`, and
-   * its bytes must not change.
+   * its bytes must not change. Also serves the deferred response of the entry that was just applied.
    */
   serve(request: ReadRequest, caller: LargeReadCaller): void {
     if (!caller.call.isOpen) return;

@@ -7,6 +7,13 @@
 export const READS_BUDGET_BYTES = 512 << 20;
 export const READS_BUDGET_SHARE = 1 / 8;
 
+/**
+ * A read larger than the budget runs alone. A transaction, whose ranges may overlap, is rejected if its
+ * selected keys need more than this many budgets, and also more than this many bytes for each stored key.
+ */
+export const MAX_TXN_BUDGETS = 2;
+export const MAX_TXN_BYTES_PER_KEY = 256;
+
 /** Number of chunks that a response prefetches if the budget has spare memory. */
 export const WINDOW_CHUNKS = 4;
 

@@ -42,7 +42,7 @@ export class ReadBudget {
   usedBytes = 0;
   /** Whether the next read in the queue is waiting for memory. */
   isShort = false;
-  readonly #limitBytes: number;
+  readonly limitBytes: number;
   readonly #maxWaiting: number;
   readonly #maxReading: number;
   #readingCount = 0;
@@ -65,7 +65,7 @@ export class ReadBudget {
     this.#clock = options.clock;
     this.#waiting = new CallerQueue(options.clock);
     this.#maxReading = options.maxReading ?? Number.POSITIVE_INFINITY;
-    this.#limitBytes = options.limitBytes;
+    this.limitBytes = options.limitBytes;
     this.#maxWaiting = options.maxWaiting;
   }
 
@@ -113,7 +113,7 @@ export class ReadBudget {
     this.admit();
     return {
       tryTake: (more) => {
-        if (this.isShort || this.usedBytes + more > this.#limitBytes * OPTIONAL_SHARE) return false;
+        if (this.isShort || this.usedBytes + more > this.limitBytes * OPTIONAL_SHARE) return false;
         take(more);
         return true;
       },
@@ -163,7 +163,7 @@ export class ReadBudget {
     while (this.#readingCount < this.#maxReading) {
       const next = this.#waiting.peek(this.#runningCount);
       if (next === null) return;
-      this.isShort = this.usedBytes > 0 && this.usedBytes + next.bytes > this.#limitBytes;
+      this.isShort = this.usedBytes > 0 && this.usedBytes + next.bytes > this.limitBytes;
       if (this.isShort || this.#isThrottled()) return;
       this.#recent.set(next, this.#clock.monotonicMs());
       this.#waiting.start(next);

@@ -128,6 +128,7 @@ class ObservedWaiter implements Waiter {
       phases: this.#applied.times?.current() ?? null,
       index: this.#applied.index(),
       revision: outcome.response?.revision ?? 0,
+      summary: outcome.response?.deferred && outcome.response.body,
       error: outcome.error?.message ?? null,
     });
     this.#waiter.settled(outcome);
@@ -251,6 +252,10 @@ class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryCall {
     this.sent(head, body);
     this.finish(GrpcStatus.OK);
     this.call.respondJoined(head, body);
+  }
+
+  claimResponseLimit(): number {
+    return this.call.claimResponseLimit?.() ?? Number.POSITIVE_INFINITY;
   }
 
   respondInParts(messageBytes: number): void {

@@ -114,6 +114,11 @@ export interface SettledProposal {
   readonly index: number;
   /** The revision in the response, or 0 if there is none. */
   readonly revision: number;
+  /**
+   * Set if the response is sent in parts, so that `sent` is not called. It is the response's body
+   * without the results of large reads.
+   */
+  readonly summary?: Uint8Array | undefined;
   readonly error: string | null;
 }
 

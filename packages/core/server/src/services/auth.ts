@@ -19,6 +19,7 @@ import { AuthField } from "@kvorum/store";
 import type { Passwords } from "../auth/passwords.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
+import { fitsRole } from "./role-size.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failCall, GatedRoutes, orFail } from "./unary.ts";
 
@@ -87,11 +88,16 @@ export function registerAuth(
     "RoleGrantPermission",
     AuthField.ROLE_GRANT_PERMISSION,
     etcdserverpb.decodeAuthRoleGrantPermissionRequest,
-    ({ perm }, bytes, call) => {
+    ({ name, perm }, bytes, call) => {
       // An etcd 3.4 member panics on an entry without a permission.
       if (perm === null) {
         member.callers.admin(call);
         throw new RequestError("PermissionNotGiven");
+      }
+      const role = member.store.auth.role(name);
+      if (role !== undefined && !fitsRole(role, perm)) {
+        member.callers.admin(call);
+        throw new RequestError("RoleTooLarge");
       }
       admitAccountData(bytes);
     },

@@ -28,6 +28,8 @@ function make() {
     {
       headers: new ResponseHeaders({ clusterId: 1n, memberId: 1n }),
       redirects: { redirect: () => assert.fail("nothing is redirected") },
+      reads: { serve: (_request, { ended }) => ended(new RequestError("TooManyRequests")) },
+      fail: assert.ifError,
       appliedTerm: 1,
       nowMs: 0,
       timing: { proposal: () => {} } as unknown as RequestTiming,
@@ -67,4 +69,10 @@ test("settled() responds immediately if there are no deletions to wait for", () 
     waiter.settled({ ...APPLIED, ...outcome });
     assert.deepEqual([told, waiting.length], [[expected], 0]);
   }
+});
+
+test("a stored write whose deferred reads fail is not reported as rejected", () => {
+  const { waiter, told } = make();
+  waiter.settled({ ...APPLIED, response: { ...RESPONSE, deferred: { reads: [], layout: [] } } });
+  assert.deepEqual(told, [new RequestError("Timeout").message]);
 });

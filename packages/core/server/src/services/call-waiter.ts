@@ -1,7 +1,7 @@
 /** Responds to a gRPC call with the outcome of its log entry. */
 
 import type { UnaryCall } from "@kvorum/http2";
-import type { Waiter } from "@kvorum/member";
+import type { LargeReads, Waiter } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
 import type { ApplyOutcome } from "@kvorum/store";
 import type { Redirects } from "./redirects.ts";
@@ -12,6 +12,7 @@ import type { ResponseHeaders } from "./response-header.ts";
 export interface RespondingMember {
   readonly headers: ResponseHeaders;
   readonly redirects: Pick<Redirects, "redirect">;
+  readonly reads: Pick<LargeReads, "serve">;
   readonly appliedTerm: number;
   readonly timing: RequestTiming;
   /** The current monotonic time. */
@@ -21,6 +22,8 @@ export interface RespondingMember {
    * those deletions to the backend.
    */
   whenCompacted(revision: number, done: () => void): void;
+  /** Stops the member after an unexpected error. */
+  fail(error: unknown): void;
 }
 
 export class CallWaiter implements Waiter {
@@ -58,9 +61,27 @@ export class CallWaiter implements Waiter {
       this.failed(error ?? new RequestError("Stopped"));
       return;
     }
-    const { headers, appliedTerm } = this.#member;
-    this.#call.respondJoined(headers.field(response.revision, appliedTerm), response.body);
+    const { headers, appliedTerm, reads } = this.#member;
+    if (response.deferred === undefined) {
+      this.#call.respondJoined(headers.field(response.revision, appliedTerm), response.body);
+    } else {
+      reads.serve(response.deferred, {
+        call: this.#call,
+        header: (revision) => headers.field(revision, appliedTerm),
+        // The reads were authorized together with the write.
+        checkAgain: () => {},
+        ended: (failure) => this.#readsEnded(failure),
+      });
+    }
     this.#observe(true);
+  }
+
+  /** The write has taken effect, so the call must not fail with an error that means a rejection. */
+  #readsEnded(failure: unknown): void {
+    if (failure === null) return;
+    if (!(failure instanceof RequestError)) this.#member.fail(failure);
+    const { status, message } = new RequestError("Timeout");
+    this.#call.fail(status, message);
   }
 
   failed(error: RequestError): void {

@@ -17,9 +17,8 @@ import {
   txnCost,
 } from "@kvorum/store";
 import { largeReadCaller } from "./large-read-caller.ts";
-import { admitLeasedPut, admitLeasedTxn } from "./leased-keys.ts";
+import { admitLeasedPut } from "./leased-keys.ts";
 import type { RunSliced } from "./maintenance.ts";
-import { proposeMixedTxn } from "./mixed-txn.ts";
 import { streamRange } from "./range-stream.ts";
 import type { ServedMember } from "./served-member.ts";
 import {
@@ -33,6 +32,7 @@ import {
   streamGate,
   unaryGate,
 } from "./unary.ts";
+import { proposeTxn } from "./write-txn.ts";
 
 const service = "/etcdserverpb.KV";
 
@@ -41,7 +41,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
   registerRange(routes, member);
   registerPut(routes, member);
   registerDeleteRange(gated, member);
-  registerTxn(gated, member);
+  registerTxn(gated, member, runSliced);
   registerCompact(gated, member);
   registerRangeStream(gated, member, runSliced);
 }
@@ -158,7 +158,7 @@ function registerDeleteRange(gated: GatedRoutes, member: ServedMember): void {
   });
 }
 
-function registerTxn(gated: GatedRoutes, member: ServedMember): void {
+function registerTxn(gated: GatedRoutes, member: ServedMember, runSliced: RunSliced): void {
   const { store, headers } = member;
   const timeTxn = (isSuccess: boolean, sinceMs: number): void =>
     member.timing.readOnlyTxn(isSuccess, member.nowMs - sinceMs);
@@ -200,9 +200,7 @@ function registerTxn(gated: GatedRoutes, member: ServedMember): void {
     if (!member.admitWrite(txnCost(request))) throw new RequestError("NoSpace");
     checkTxn(request, { maxTxnOps: member.maxTxnOps });
     if (!isReadOnlyTxn(request)) {
-      admitLeasedTxn(member, request);
-      if (member.mayHaveGoBefore37) proposeMixedTxn(member, request, call, bytes);
-      else member.proposeCall(RequestField.TXN, bytes, call, member.callers.of(call));
+      proposeTxn(member, runSliced, request, call, bytes);
       return;
     }
     const sinceMs = member.nowMs;

@@ -21,3 +21,6 @@ export const OWN_LEASE_TTL_SECONDS = 60;
  * milliseconds. Tools replace a permission by revoking it and then granting it.
  */
 export const WATCH_PERMISSION_GRACE_MS = 30_000;
+
+/** A write's response may exceed the limit that was checked before the write by this factor. */
+export const CLAIMED_RESPONSE_FACTOR = 2;

@@ -6,7 +6,11 @@
 import { concatBytes, type Requester } from "@kvorum/base";
 import type { CancelReason, Peer, Route, StreamCall, UnaryCall } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
-import { MAX_LOCAL_QUEUED_BYTES, MAX_LOCAL_QUEUED_MESSAGES } from "./limits.ts";
+import {
+  CLAIMED_RESPONSE_FACTOR,
+  MAX_LOCAL_QUEUED_BYTES,
+  MAX_LOCAL_QUEUED_MESSAGES,
+} from "./limits.ts";
 
 /** Thrown if a local call finishes with a status other than OK. */
 export class LocalCallError extends Error {
@@ -74,6 +78,7 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
   /** Request messages that arrived while the handler had paused reading; null marks a half-close. */
   readonly #requests: (Uint8Array | null)[] = [];
   #error: LocalCallError | null = null;
+  #maxResponseBytes: number;
   #isStarted = false;
   #isPaused = false;
   #needsDrain = false;
@@ -88,6 +93,7 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
   constructor(route: Route, origin: LocalCallOrigin) {
     this.#route = route;
     this.#origin = origin;
+    this.#maxResponseBytes = origin.maxResponseBytes ?? Number.POSITIVE_INFINITY;
   }
 
   // The caller's side --------------------------------------------------------------------------
@@ -207,6 +213,12 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
     this.#deliver();
   }
 
+  claimResponseLimit(): number {
+    const { maxResponseBytes = Number.POSITIVE_INFINITY } = this.#origin;
+    this.#maxResponseBytes = CLAIMED_RESPONSE_FACTOR * maxResponseBytes;
+    return maxResponseBytes;
+  }
+
   respond(message: Uint8Array): void {
     this.send(message);
     this.end();
@@ -253,8 +265,8 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
   }
 
   #rejectIfTooLarge(messageBytes: number): boolean {
-    const { maxResponseBytes = Number.POSITIVE_INFINITY } = this.#origin;
-    if (messageBytes <= maxResponseBytes || !this.isOpen) return false;
+    const { maxResponseBytes } = this.#origin;
+    if (messageBytes <= this.#maxResponseBytes || !this.isOpen) return false;
     const message = `the response has ${messageBytes} bytes, but the limit is ${maxResponseBytes}`;
     this.#abort(
       new LocalCallError(GrpcStatus.ResourceExhausted, message, { isResponseTooLarge: true }),

@@ -95,11 +95,13 @@ export class ServedMemberAlone implements ServedMember {
   /** The logged errors. Each item is the log message followed by the error. */
   readonly loggedErrors: string[] = [];
   readonly reads: ServedMember["reads"] = {
-    serve: (request, caller) =>
+    serve: (request, caller) => {
+      if ("reads" in request) throw new Error("this fake does not serve deferred reads");
       respondImmediately(
         "key" in request ? this.store.range(request) : this.store.txnReadOnly(request),
         caller,
-      ),
+      );
+    },
   };
   readonly logger: ServedMember["logger"] = {
     info: () => {},
@@ -193,6 +195,7 @@ export class ServedMemberAlone implements ServedMember {
 
   proposeCall(field: number, request: Uint8Array, call: UnaryCall, caller: Caller | null): void {
     const { response, error } = this.apply(field, request, this.callers.ofEntry(call, caller));
+    if (response?.deferred) throw new Error("this fake does not serve deferred reads");
     if (response !== null) {
       call.respondJoined(this.headers.field(response.revision, this.appliedTerm), response.body);
     } else if (error !== null) call.fail(error.status, error.message);

@@ -216,8 +216,8 @@ test("apply() over the quota executes the request and reports NoSpace", () => {
   assert.deepEqual(h.hashKv(0), plain.hashKv(0));
   const outcome = h.apply({ put: { key: bytes("z") } });
   assert.deepEqual(
-    [outcome.error?.code, outcome.raiseNoSpace, outcome.response],
-    ["NoSpace", true, null],
+    [outcome.error, outcome.raiseNoSpace, outcome.response?.revision],
+    [null, true, 5],
   );
   assert.deepEqual(h.list("z"), ["z=@5"]);
   const fine = h.apply({ deleteRange: { key: bytes("z") } });

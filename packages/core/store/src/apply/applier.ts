@@ -24,10 +24,10 @@ import { finishSteps } from "../finish-steps.ts";
 import type { AlarmCommands, LeaseCommands, MembershipCommands } from "../interfaces.ts";
 import type { Keyspace } from "../keyspace-v2/keyspace.ts";
 import { deleteRange } from "../kv/delete-range.ts";
-import { joinChunks } from "../kv/join-chunks.ts";
 import { rangeBody } from "../kv/range.ts";
 import { SliceBudget } from "../kv/slice-budget.ts";
-import { PUT_PREVIOUS, txnBody } from "../kv/txn.ts";
+import { encodeResponse, PUT_PREVIOUS, writeTxn } from "../kv/txn.ts";
+import { type DeferredResponse, WriteReads } from "../kv/write-reads.ts";
 import { EntryParser, parsePut } from "../log-entry/entry-parser.ts";
 import { AuthField, RequestField } from "../log-entry/request-fields.ts";
 import type { Compactor } from "../mvcc/compactor.ts";
@@ -95,6 +95,8 @@ interface Unfinished {
    */
   release: (() => void) | null;
 }
+
+type WriteSteps = Generator<void, DeferredResponse["layout"]>;
 
 const EMPTY_ENTRY: ApplyOutcome = { ...REPLAYED, isReplay: false };
 
@@ -248,12 +250,11 @@ export class Applier {
   }
 
   #outcome(response: StoreResponse | null, error: RequestError | null): ApplyOutcome {
-    const isTooMuch = error === null && this.#isOverQuota;
     return {
       requestField: this.#parser.field,
       requestId: this.#requestId,
-      response: isTooMuch ? null : response,
-      error: isTooMuch ? new RequestError("NoSpace") : error,
+      response,
+      error,
       confChange: null,
       raiseNoSpace: this.#isOverQuota,
       compaction: this.#compaction,
@@ -331,19 +332,16 @@ export class Applier {
     if (cost > 0 && alarms.hasNoSpace) throw new RequestError("NoSpace");
     if (auth.isEnabled) auth.checkTxn(this.#parser.caller, request);
     this.#isOverQuota = !quota.allows(cost);
-    const budget = this.#writeBudget();
-    return this.#write(txnBody(this.#mvcc, request, { budget, revision: null }));
+    const reads = new WriteReads(this.#mvcc);
+    return this.#write(writeTxn(this.#mvcc, request, this.#writeBudget(), reads), reads);
   }
 
   #applyDelete(request: etcdserverpb.DeleteRangeRequest): StoreResponse | null {
     const { alarms, auth } = this.#parts;
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
     if (auth.isEnabled) auth.checkDeleteRange(this.#parser.caller, request);
-    return this.#write(this.#deleteBody(request));
-  }
-
-  *#deleteBody(request: etcdserverpb.DeleteRangeRequest): Generator<void, Uint8Array> {
-    return yield* joinChunks(yield* deleteRange(this.#mvcc, request, this.#writeBudget()));
+    const reads = new WriteReads(this.#mvcc);
+    return this.#write(deleteRange(this.#mvcc, request, this.#writeBudget(), reads), reads);
   }
 
   #writeBudget(): SliceBudget {
@@ -354,18 +352,21 @@ export class Applier {
    * Runs the first slice of an incremental write. If more slices remain, stores them in `#steps`
    * and returns null.
    */
-  #write(steps: Generator<void, Uint8Array>): StoreResponse | null {
-    this.#mvcc.beginWrite();
+  #write(operations: WriteSteps, reads: WriteReads): StoreResponse | null {
+    const steps = this.#runWrite(operations, reads);
     const first = steps.next();
-    if (first.done === true) return { revision: this.#mvcc.endWrite(), body: first.value };
-    this.#steps = this.#finishWrite(steps);
+    if (first.done === true) return first.value;
+    this.#steps = afterYield(steps);
     return null;
   }
 
-  *#finishWrite(steps: Generator<void, Uint8Array>): Generator<void, StoreResponse> {
-    yield;
-    const body = yield* steps;
-    return { revision: this.#mvcc.endWrite(), body };
+  *#runWrite(operations: WriteSteps, { deferred }: WriteReads): Generator<void, StoreResponse> {
+    this.#mvcc.beginWrite();
+    const layout = yield* operations;
+    const body = yield* encodeResponse(layout);
+    const revision = this.#mvcc.endWrite();
+    if (deferred.length === 0) return { revision, body };
+    return { revision, body, deferred: { reads: deferred, layout } };
   }
 
   #applyRange(request: etcdserverpb.RangeRequest): StoreResponse {
@@ -496,6 +497,11 @@ export class Applier {
   #respond(body: Uint8Array): StoreResponse {
     return { revision: this.#mvcc.revision, body };
   }
+}
+
+function* afterYield<Result>(steps: Generator<void, Result>): Generator<void, Result> {
+  yield;
+  return yield* steps;
 }
 
 function isAtLeast36(version: string | null): boolean {

@@ -35,7 +35,9 @@ class Twins {
       paused();
       outcome = this.sliced.store.resumeApply(() => true);
     }
-    assert.deepEqual(outcome, expected);
+    const deferred = outcome.response?.deferred;
+    const response = deferred ? finish(readPinned(this.sliced.store, deferred)) : outcome.response;
+    assert.deepEqual({ ...outcome, response }, expected);
     return outcome;
   }
 

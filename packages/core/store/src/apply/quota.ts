@@ -1,7 +1,7 @@
 /**
  * The backend quota. Computes the cost of a request and checks whether it fits (docs/spec/api.md
  * 11.4). The database size differs between members, so it must not influence how an entry changes
- * the state. It determines only the caller's response and whether the member raises NOSPACE.
+ * the state. It determines only whether the member raises NOSPACE.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";

@@ -5,6 +5,7 @@ import { requestedRange } from "../mvcc/key-range.ts";
 import type { MvccStore } from "../mvcc/mvcc-store.ts";
 import { collectOutput, scanKeys } from "./key-scan.ts";
 import type { SliceBudget } from "./slice-budget.ts";
+import type { ResponseParts, WriteReads } from "./write-reads.ts";
 
 /** Tags of DeleteRangeResponse. */
 const DELETED = 0x10;
@@ -18,12 +19,16 @@ export function* deleteRange(
   mvcc: MvccStore,
   { key, rangeEnd, prevKv }: etcdserverpb.DeleteRangeRequest,
   budget: SliceBudget,
-): Generator<void, Uint8Array[]> {
-  const { index, writer } = mvcc;
+  reads: WriteReads,
+): Generator<void, ResponseParts> {
+  const { changesCount, index, writer } = mvcc;
   let deleted = 0;
+  let isDeferred = false;
   const deleteKey = (id: number): boolean => {
     const before = writer.position;
-    mvcc.delete(id, prevKv ? PREVIOUS : 0);
+    isDeferred = prevKv && reads.isSpent;
+    mvcc.delete(id, prevKv && !isDeferred ? PREVIOUS : 0);
+    reads.charge(writer.position - before);
     budget.records--;
     budget.bytes -= writer.position - before;
     deleted++;
@@ -50,5 +55,6 @@ export function* deleteRange(
   const field = new Uint8Array(1 + int64Size(deleted));
   field[0] = DELETED;
   writeCounter(field, 1, deleted);
+  if (isDeferred) return reads.deferPrevious({ key, rangeEnd }, changesCount, PREVIOUS, [field]);
   return [field, ...previous];
 }

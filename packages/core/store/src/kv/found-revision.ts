@@ -86,14 +86,14 @@ export class FoundRevision {
     return filter.minCreateRevision === 0 || create >= filter.minCreateRevision;
   }
 
-  /** Appends the key to the store's writer as an element of RangeResponse.kvs. */
-  write(isKeysOnly: boolean): void {
+  /** Appends the key to the store's writer as a KeyValue field. */
+  write(isKeysOnly: boolean, tag: number = KVS): void {
     const { writer } = this.mvcc;
     if (!isKeysOnly) {
       const length = this.copies?.find(this.main, this.sub) ?? -1;
-      if (length < 0) writer.field(KVS, this.#record());
+      if (length < 0) writer.field(tag, this.#record());
       else {
-        writer.copiedField(KVS, length, this.copies!);
+        writer.copiedField(tag, length, this.copies!);
         this.budget.chargeRecord(length);
       }
       return;
@@ -101,7 +101,7 @@ export class FoundRevision {
     if (this.#isNewest) this.#fillFromIndex();
     else this.#fillFromRecord();
     fields.modRevision = this.main;
-    writer.record(KVS, fields);
+    writer.record(tag, fields);
   }
 
   #fillFromIndex(): void {

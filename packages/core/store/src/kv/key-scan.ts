@@ -19,6 +19,7 @@ const ids = new Int32Array(32);
  * Calls `visit` in key order for each key that exists at `revision`, until `visit` returns false.
  * During each call, `index.foundMain` and `index.foundSub` identify the key's record. `visit` must
  * not add keys or start another scan.
+ * @param beforeSub - if set, the changes of `revision` at or above this sub revision are ignored.
  */
 export function* scanKeys(
   index: KeyIndex,
@@ -26,11 +27,12 @@ export function* scanKeys(
   revision: number,
   budget: SliceBudget,
   visit: (id: number) => boolean,
+  beforeSub: number | null = null,
 ): Generator<void, void> {
-  let start = scanSlice(index, range, revision, budget, visit);
+  let start = scanSlice(index, range, revision, budget, visit, beforeSub);
   while (start !== null) {
     yield budget.renew();
-    start = scanSlice(index, { start, end: range.end }, revision, budget, visit);
+    start = scanSlice(index, { start, end: range.end }, revision, budget, visit, beforeSub);
   }
 }
 
@@ -41,6 +43,7 @@ function scanSlice(
   revision: number,
   budget: SliceBudget,
   visit: (id: number) => boolean,
+  beforeSub: number | null,
 ): Uint8Array | null {
   const cursor = index.cursor(range);
   for (;;) {
@@ -49,21 +52,28 @@ function scanSlice(
     for (let i = 0; i < count; i++) {
       const id = ids[i]!;
       budget.visits--;
-      if (index.findAt(id, revision) && !visit(id)) return null;
+      const exists =
+        beforeSub === null ? index.findAt(id, revision) : index.findBefore(id, revision, beforeSub);
+      if (exists && !visit(id)) return null;
       if (budget.isSpent) return keyAfter(index.keyBytes(id));
     }
     if (count < ids.length) return null;
   }
 }
 
-/** Counts the keys that exist at `revision`. */
+/** Counts the keys that `scanKeys` would visit. */
 export function* countKeys(
   index: KeyIndex,
   range: KeyRange,
   revision: number,
   budget: SliceBudget,
+  beforeSub: number | null = null,
 ): Generator<void, number> {
   let count = 0;
+  if (beforeSub !== null) {
+    yield* scanKeys(index, range, revision, budget, () => ++count > 0, beforeSub);
+    return count;
+  }
   for (let rest = range; ; ) {
     count += index.countSome(rest, revision, Math.max(1, budget.visits));
     // The index counts whole leaves at a time, so it may visit more keys than the budget allows.

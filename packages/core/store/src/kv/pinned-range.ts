@@ -61,7 +61,7 @@ export class PinnedRange extends RangeScan {
       subs[count] = inline.push(element) - 1;
       remainingBytes -= element.length;
     }
-    return { count, mains, subs, inline };
+    return { count, tag: this.tag, mains, subs, inline };
   }
 
   /**

@@ -1,6 +1,7 @@
 /**
- * A Range or a read-only Txn whose response is too large to build in memory. `select` finds the
- * keys. The caller then fetches the records of each range as fast as its client accepts them.
+ * A Range, a read-only Txn or the deferred reads of a write, whose response is too large to build in
+ * memory. `select` finds the keys. The caller then fetches the records of each range as fast as its
+ * client accepts them.
  *
  * The read holds no backend transaction. Instead, it delays later compactions until the caller runs
  * `retain`, which copies the records that those compactions would delete.
@@ -15,10 +16,10 @@ import { expectedRows } from "./range.ts";
 import { planRange } from "./range-plan.ts";
 import { ROW_BYTES } from "./selection.ts";
 import { SliceBudget } from "./slice-budget.ts";
-import { runTxn } from "./txn.ts";
-import { layOutTxn, type TxnResponse } from "./txn-response.ts";
+import { partsOf, readTxn } from "./txn.ts";
+import type { DeferredResponse, ResponseParts } from "./write-reads.ts";
 
-export type ReadRequest = etcdserverpb.RangeRequest | etcdserverpb.TxnRequest;
+export type ReadRequest = etcdserverpb.RangeRequest | etcdserverpb.TxnRequest | DeferredResponse;
 
 /**
  * The position of a record in a response. `range` is an index into `PinnedRead.ranges`, and `row`
@@ -43,7 +44,7 @@ export class PinnedRead {
   readonly ranges: PinnedRange[] = [];
   readonly #found: FoundRevision;
   readonly #request: ReadRequest;
-  #txn: TxnResponse<PinnedRange> | null = null;
+  #layout: DeferredResponse["layout"] = [];
   /**
    * The revision of the latest compaction that this read allows to proceed. Later compactions are
    * delayed.
@@ -54,7 +55,10 @@ export class PinnedRead {
   #view: (RecordSource & { close(): void }) | null = null;
   #isDetached = false;
 
-  /** The request must have passed `checkRange` or `checkTxn`, and must not be modified. */
+  /**
+   * The request must have passed `checkRange` or `checkTxn`, and must not be modified. A write's
+   * response must be pinned before the next entry is applied.
+   */
   constructor(mvcc: MvccStore, request: ReadRequest) {
     this.revision = mvcc.revision;
     this.#found = new FoundRevision(mvcc, new SliceBudget(mvcc).timed());
@@ -64,28 +68,46 @@ export class PinnedRead {
   }
 
   /**
-   * Finds the keys of the response. The caller must start this generator before the store changes.
+   * Finds the keys of the response. Except for a write's response, the caller must start this
+   * generator before the store changes.
    * @throws RequestError FutureRev, Compacted.
    */
   *select(): Generator<void, void> {
     const request = this.#request;
     const { budget, mvcc } = this.#found;
     if ("key" in request) {
-      yield* this.#selectRange(request, mvcc.resolveRevision(request.revision));
-      return;
+      this.#layout = yield* this.#selectRange(request, mvcc.resolveRevision(request.revision));
+    } else if ("reads" in request) {
+      yield* this.#selectDeferred(request);
+    } else {
+      this.#layout = yield* readTxn(mvcc, request, {
+        budget,
+        revision: this.revision,
+        range: (range, revision) => this.#selectRange(range, revision),
+      });
     }
-    this.#txn = yield* runTxn<PinnedRange>(mvcc, request, {
-      budget,
-      revision: this.revision,
-      range: (range, revision) => this.#selectRange(range, revision),
-    });
+  }
+
+  *#selectDeferred({ reads, layout }: DeferredResponse): Generator<void, void> {
+    const { budget } = this.#found;
+    for (const { request, revision, beforeSub, previousTag, body } of reads) {
+      const [range, trailer] = yield* this.#selectRange(request, revision, beforeSub, previousTag);
+      body.push(range);
+      if (previousTag === null) body.push(trailer);
+      if (--budget.records < 0 || budget.isSpent) yield budget.renew();
+    }
+    this.#layout = layout;
   }
 
   *#selectRange(
     request: etcdserverpb.RangeRequest,
     revision: number,
-  ): Generator<void, (PinnedRange | Uint8Array)[]> {
+    beforeSub: number | null = null,
+    tag: number | null = null,
+  ): Generator<void, [PinnedRange, Uint8Array]> {
     const range = new PinnedRange(this.#found, request, revision);
+    range.beforeSub = beforeSub;
+    if (tag !== null) range.tag = tag;
     this.ranges.push(range);
     yield* range.select();
     // Copy the trailer, so that a slow client does not keep a shared slab alive.
@@ -97,11 +119,8 @@ export class PinnedRead {
    * Returns the parts of the response body. Each PinnedRange in the result is a placeholder for its
    * records. The caller must set every range's `length` first.
    */
-  layOut(): (PinnedRange | Uint8Array)[] {
-    if (this.#txn === null) return [this.ranges[0]!, this.ranges[0]!.trailer!];
-    const parts: (PinnedRange | Uint8Array)[] = [];
-    layOutTxn(this.#txn, parts);
-    return parts;
+  layOut(): ResponseParts {
+    return partsOf(this.#layout);
   }
 
   /** Whether the read is delaying a compaction or keeping a replaced store open. */
@@ -125,7 +144,9 @@ export class PinnedRead {
       isDetached || (main <= compactRevision && !index.survives(id, main, sub, compactRevision));
     for (let i = start.range; i < this.ranges.length; i++) {
       const range = this.ranges[i]!;
-      if (!isDetached && compactRevision <= range.revision) continue;
+      // A compaction at a write's revision deletes records that were current in the middle of it.
+      const safeRevision = range.revision - (range.beforeSub === null ? 0 : 1);
+      if (!isDetached && compactRevision <= safeRevision) continue;
       if (!(yield* range.retain(i === start.range ? start.row : 0, isAtRisk, reserve))) return;
     }
     this.release();
@@ -177,6 +198,14 @@ export function* estimateSelection(mvcc: MvccStore, request: ReadRequest): Gener
     const plan = planRange(request);
     const rowBytes = plan.sort === null ? ROW_BYTES : SORTED_ROW_BYTES;
     return RANGE_OVERHEAD_BYTES + expectedRows(mvcc, plan) * rowBytes;
+  }
+  if ("reads" in request) {
+    let bytes = 0;
+    for (const read of request.reads) {
+      bytes += yield* estimateSelection(mvcc, read.request);
+      yield;
+    }
+    return bytes;
   }
   let largest = 0;
   for (const ops of [request.success, request.failure]) {

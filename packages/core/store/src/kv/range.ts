@@ -36,6 +36,10 @@ export class RangeScan {
   rows: Selection;
   /** The fields that follow the records in the response; null until `select` has finished. */
   trailer: Uint8Array | null = null;
+  /** See `scanKeys`. Must be set before `select`. */
+  beforeSub: number | null = null;
+  /** The tag of the field that holds the records. */
+  tag: number = KVS;
   protected readonly found: FoundRevision;
 
   /** The request must have passed `checkRange`. The scan keeps a reference to it. */
@@ -57,7 +61,7 @@ export class RangeScan {
   }
 
   *select(): Generator<void, void> {
-    const { found, plan, revision, rows } = this;
+    const { beforeSub, found, plan, revision, rows } = this;
     const { filter, fetchLimit, limit, range } = plan;
     const { budget, mvcc } = found;
     const { index } = mvcc;
@@ -65,22 +69,35 @@ export class RangeScan {
     let count = 0;
     let uncounted = plan.isCountOnly ? range.start : null;
     if (!plan.isCountOnly) {
-      yield* scanKeys(index, range, revision, budget, (id) => {
-        count++;
-        if (filter !== null && !found.setFound(id).passes(filter)) return true;
-        // The records will not fit into the first slice, so do not start reading them.
-        if (rows.length === smallKeys) {
-          budget.exhaust();
-          rows.reserve(this.expectedRows);
-        }
-        rows.add(id, index.foundMain, index.foundSub);
-        if (rows.length < fetchLimit) return true;
-        uncounted = keyAfter(index.keyBytes(id));
-        return false;
-      });
+      yield* scanKeys(
+        index,
+        range,
+        revision,
+        budget,
+        (id) => {
+          count++;
+          if (filter !== null && !found.setFound(id).passes(filter)) return true;
+          // The records will not fit into the first slice, so do not start reading them.
+          if (rows.length === smallKeys) {
+            budget.exhaust();
+            rows.reserve(this.expectedRows);
+          }
+          rows.add(id, index.foundMain, index.foundSub);
+          if (rows.length < fetchLimit) return true;
+          uncounted = keyAfter(index.keyBytes(id));
+          return false;
+        },
+        beforeSub,
+      );
     }
     if (uncounted !== null) {
-      count += yield* countKeys(index, { start: uncounted, end: range.end }, revision, budget);
+      count += yield* countKeys(
+        index,
+        { start: uncounted, end: range.end },
+        revision,
+        budget,
+        beforeSub,
+      );
     }
     if (plan.sort !== null) this.rows = yield* sortSelection(rows, plan.sort, limit, found);
     this.trailer = rangeTrailer(mvcc.writer, count, rows.length > limit);
@@ -133,7 +150,7 @@ export class RangeScan {
   }
 
   protected writeRow(row: number): void {
-    this.rows.load(row, this.found).write(this.plan.isKeysOnly);
+    this.rows.load(row, this.found).write(this.plan.isKeysOnly, this.tag);
   }
 }
 

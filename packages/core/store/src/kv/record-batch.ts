@@ -6,11 +6,12 @@
 
 import { int64Size, writeCounter } from "@kvorum/proto";
 import type { RecordCopies } from "../backend-port.ts";
-import { KVS } from "./found-revision.ts";
 
 /** Consecutive records of a response, as plain data. */
 export interface RecordBatch {
   readonly count: number;
+  /** The tag of the field that holds the records. */
+  readonly tag: number;
   /** The revision of each record. If `mains[i]` is 0, the record is `inline[subs[i]]`. */
   readonly mains: Float64Array;
   readonly subs: Int32Array;
@@ -42,7 +43,7 @@ export function copyRecords(
     }
     if (element !== null) buffer.set(element, position);
     else {
-      buffer[position] = KVS;
+      buffer[position] = batch.tag;
       copies.copyFound(buffer, writeCounter(buffer, position + 1, length));
     }
     position += size;

@@ -5,16 +5,22 @@ import { etcdserverpb } from "@kvorum/proto";
 import { requestedRange } from "../mvcc/key-range.ts";
 import type { FoundRevision } from "./found-revision.ts";
 import { scanKeys } from "./key-scan.ts";
+import type { ValueOrder } from "./value-order.ts";
 
 type Compare = etcdserverpb.Compare;
 const { CompareResult, CompareTarget } = etcdserverpb;
 
 /** Evaluates a comparison without `rangeEnd`. */
-export function compareKey(compare: Compare, revision: number, found: FoundRevision): boolean {
+export function compareKey(
+  compare: Compare,
+  revision: number,
+  found: FoundRevision,
+  values?: ValueOrder,
+): boolean {
   const { index } = found.mvcc;
   const id = index.find(compare.key, 0, compare.key.length);
   found.budget.visits--;
-  return holds(compare, id >= 0 && index.findAt(id, revision) ? found.setFound(id) : null);
+  return holds(compare, id >= 0 && index.findAt(id, revision) ? found.setFound(id) : null, values);
 }
 
 /** The comparison must hold for every key of the range. An empty range is treated as a missing key. */
@@ -22,11 +28,12 @@ export function* compareRange(
   compare: Compare,
   revision: number,
   found: FoundRevision,
+  values?: ValueOrder,
 ): Generator<void, boolean> {
   const range = requestedRange(compare.key, compare.rangeEnd);
   let result = holds(compare, null);
   yield* scanKeys(found.mvcc.index, range, revision, found.budget, (id) => {
-    result = holds(compare, found.setFound(id));
+    result = holds(compare, found.setFound(id), values);
     return result;
   });
   return result;
@@ -36,9 +43,9 @@ export function* compareRange(
  * Whether the comparison holds. `found` is null for a missing key, in which case every value
  * comparison fails and the other fields are treated as 0.
  */
-function holds(compare: Compare, found: FoundRevision | null): boolean {
+function holds(compare: Compare, found: FoundRevision | null, values?: ValueOrder): boolean {
   if (found === null && compare.target === CompareTarget.VALUE) return false;
-  const order = orderOf(compare, found);
+  const order = orderOf(compare, found, values);
   switch (compare.result) {
     case CompareResult.EQUAL:
       return order === 0;
@@ -57,7 +64,7 @@ function holds(compare: Compare, found: FoundRevision | null): boolean {
  * Returns a negative number, zero or a positive number if the key's field is less than, equal to or
  * greater than the operand, respectively.
  */
-function orderOf(compare: Compare, found: FoundRevision | null): number {
+function orderOf(compare: Compare, found: FoundRevision | null, values?: ValueOrder): number {
   switch (compare.target) {
     case CompareTarget.VERSION:
       return compareIntegers(found?.version ?? 0, compare.version ?? 0n);
@@ -68,7 +75,9 @@ function orderOf(compare: Compare, found: FoundRevision | null): number {
     case CompareTarget.LEASE:
       return compareIntegers(found?.lease ?? 0n, compare.lease ?? 0n);
     case CompareTarget.VALUE:
-      return compareBytes(found!.value, compare.value ?? EMPTY_BYTES);
+      return (
+        values?.compare(found!, compare) ?? compareBytes(found!.value, compare.value ?? EMPTY_BYTES)
+      );
     default:
       return 0;
   }

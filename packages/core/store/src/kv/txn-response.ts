@@ -17,6 +17,7 @@ const RESPONSES = 0x1a;
 const REVISION = 0x18;
 
 const SUCCEEDED_FIELD = new Uint8Array([0x10, 1]);
+const EMPTY_OP = new Uint8Array([RESPONSES, 0]);
 
 /** Encoded bytes, or a placeholder for bytes that are produced later. */
 export interface Sized {
@@ -27,6 +28,7 @@ export interface OpResponse<Part extends Sized> {
   readonly tag: number;
   /** The revision that the operation read or created. */
   readonly revision: number;
+  /** A range without any part has not run yet, and is encoded as an empty ResponseOp. */
   readonly body: readonly (Part | Uint8Array)[];
 }
 
@@ -52,7 +54,8 @@ export function layOutTxn<Part extends Sized>(
         parts.push(part);
         length += part.length;
       }
-      prefix = responsePrefix(response.tag, response.revision, length);
+      const isDeferred = response.tag === OP_RANGE && response.body.length === 0;
+      prefix = isDeferred ? EMPTY_OP : responsePrefix(response.tag, response.revision, length);
     } else {
       length = layOutTxn(response, parts);
       prefix = responsePrefix(OP_TXN, 0, length);

@@ -10,131 +10,130 @@
 import { type etcdserverpb, RequestError } from "@kvorum/proto";
 import { type MvccStore, PutFields } from "../mvcc/mvcc-store.ts";
 import { deleteRange } from "./delete-range.ts";
-import { FoundRevision } from "./found-revision.ts";
 import { joinChunks } from "./join-chunks.ts";
+import type { PinnedRange } from "./pinned-range.ts";
 import { readKey, readRange } from "./range.ts";
 import type { SliceBudget } from "./slice-budget.ts";
-import { compareKey, compareRange } from "./txn-compare.ts";
-import {
-  layOutTxn,
-  OP_DELETE,
-  OP_PUT,
-  OP_RANGE,
-  type Sized,
-  type TxnResponse,
-} from "./txn-response.ts";
+import { TxnPlan } from "./txn-plan.ts";
+import { layOutTxn, OP_DELETE, OP_PUT, OP_RANGE, type TxnResponse } from "./txn-response.ts";
+import type { ResponseParts, WriteReads } from "./write-reads.ts";
 
 /** Tag of PutResponse.prev_kv. */
 export const PUT_PREVIOUS = 0x12;
 
-export interface TxnOptions<Part extends Sized> {
-  readonly budget: SliceBudget;
-  /**
-   * The revision at which a read-only transaction runs. The caller must prevent this revision from
-   * being compacted. Null if the transaction runs in an open write, which the caller may pause at
-   * any yield.
-   */
-  readonly revision: number | null;
-  /**
-   * If set, this function runs the ranges, so that the caller can avoid holding their records in
-   * memory.
-   */
-  readonly range?: (
-    request: etcdserverpb.RangeRequest,
-    revision: number,
-  ) => Generator<void, (Part | Uint8Array)[]>;
-}
+/** Runs one range of a read-only transaction, and returns the body of its response. */
+type RangeRunner = (
+  request: etcdserverpb.RangeRequest,
+  revision: number,
+) => Generator<void, ResponseParts>;
 
-/** An operation that the comparisons selected, and the position of its response. */
-interface Step<Part extends Sized> {
-  readonly op: etcdserverpb.RequestOp;
-  readonly parent: TxnResponse<Part>;
-  readonly position: number;
-}
+type Response = TxnResponse<PinnedRange>;
 
 /** Scratch space that is filled before each use. */
 const put = new PutFields();
 
-/** @throws RequestError FutureRev, Compacted, LeaseNotFound, KeyNotFound, before any change. */
-export function* runTxn<Part extends Sized>(
+/**
+ * Runs a transaction in the open write, which the caller may pause at any yield.
+ * @throws RequestError FutureRev, Compacted, LeaseNotFound, KeyNotFound, before any change.
+ */
+export function* writeTxn(
   mvcc: MvccStore,
   request: etcdserverpb.TxnRequest,
-  options: TxnOptions<Part>,
-): Generator<void, TxnResponse<Part>> {
-  const { budget } = options;
-  const { counters } = mvcc;
-  const before = options.revision ?? mvcc.revision;
-  const steps: Step<Part>[] = [];
-  const evaluation = { found: new FoundRevision(mvcc, budget), revision: before, steps, count: 0 };
-  const response = yield* evaluate(request, evaluation);
-  counters.rangesTotal += evaluation.count;
-  for (const { op } of steps) check(mvcc, op, before);
-  for (const { op, parent, position } of steps) {
+  budget: SliceBudget,
+  reads: WriteReads,
+): Generator<void, Response> {
+  const plan = new TxnPlan(mvcc, request, mvcc.revision, budget);
+  const response = yield* plan.evaluate(request);
+  mvcc.counters.rangesTotal += plan.comparisonsCount;
+  for (const { op } of plan.steps) check(mvcc, op, mvcc.revision);
+  for (const { op, parent, position } of plan.steps) {
     const { requestRange, requestPut, requestDeleteRange } = op;
     let tag = OP_RANGE;
-    let body: (Part | Uint8Array)[];
+    let body: ResponseParts;
     if (requestRange !== null) {
-      counters.rangesTotal++;
-      const revision =
-        requestRange.revision > 0 ? requestRange.revision : (options.revision ?? mvcc.readRevision);
-      if (options.range !== undefined) body = yield* options.range(requestRange, revision);
-      else {
-        const key = readKey(mvcc, requestRange, revision);
-        body = key !== null ? [key] : yield* readRange(mvcc, requestRange, revision, budget);
-        budget.bytes -= key?.length ?? 0;
-      }
+      mvcc.counters.rangesTotal++;
+      body = yield* reads.range(requestRange, budget);
     } else if (requestPut !== null) {
       tag = OP_PUT;
-      mvcc.put(fillPut(requestPut), PUT_PREVIOUS);
-      budget.bytes -= mvcc.writer.position;
-      body = [mvcc.writer.finish()];
+      body = writePut(mvcc, requestPut, budget, reads);
     } else {
       tag = OP_DELETE;
-      body = yield* deleteRange(mvcc, requestDeleteRange!, budget);
+      body = yield* deleteRange(mvcc, requestDeleteRange!, budget, reads);
     }
-    parent.responses[position] = { tag, revision: options.revision ?? mvcc.readRevision, body };
+    parent.responses[position] = { tag, revision: mvcc.readRevision, body };
     if (--budget.records < 0 || budget.isSpent) yield budget.renew();
   }
-  // For a write, `endWrite` counts the transaction.
-  if (options.revision !== null && evaluation.count + steps.length > 1) counters.txnsTotal++;
   return response;
 }
 
-/** Runs a transaction and returns the body of its response in one array. */
-export function* txnBody(
+function writePut(
   mvcc: MvccStore,
-  request: etcdserverpb.TxnRequest,
-  options: TxnOptions<Uint8Array>,
-): Generator<void, Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  layOutTxn(yield* runTxn(mvcc, request, options), chunks);
-  return yield* joinChunks(chunks);
+  request: etcdserverpb.PutRequest,
+  budget: SliceBudget,
+  reads: WriteReads,
+): ResponseParts {
+  const { changesCount, writer } = mvcc;
+  const isDeferred = request.prevKv && reads.isSpent;
+  mvcc.put(fillPut(request), isDeferred ? 0 : PUT_PREVIOUS);
+  if (isDeferred) return reads.deferPrevious(request, changesCount, PUT_PREVIOUS, []);
+  budget.bytes -= writer.position;
+  reads.charge(writer.position);
+  return [writer.finish()];
 }
 
-/** Chooses the branches, appends their operations to `steps`, and counts the comparisons. */
-function* evaluate<Part extends Sized>(
+/**
+ * Runs a read-only transaction. The caller must prevent `revision` from being compacted.
+ * @throws RequestError FutureRev, Compacted.
+ */
+export function* readTxn(
+  mvcc: MvccStore,
   request: etcdserverpb.TxnRequest,
-  state: { found: FoundRevision; revision: number; steps: Step<Part>[]; count: number },
-): Generator<void, TxnResponse<Part>> {
-  const { found, revision, steps } = state;
-  let succeeded = true;
-  for (const compare of request.compare) {
-    state.count++;
-    succeeded =
-      compare.rangeEnd.length === 0
-        ? compareKey(compare, revision, found)
-        : yield* compareRange(compare, revision, found);
-    if (found.budget.isSpent) yield found.budget.renew();
-    if (!succeeded) break;
+  { budget, revision, range }: { budget: SliceBudget; revision: number; range: RangeRunner },
+): Generator<void, Response> {
+  const { counters } = mvcc;
+  const plan = new TxnPlan(mvcc, request, revision, budget);
+  const response = yield* plan.evaluate(request);
+  counters.rangesTotal += plan.comparisonsCount;
+  for (const { op } of plan.steps) check(mvcc, op, revision);
+  for (const { op, parent, position } of plan.steps) {
+    const read = op.requestRange!;
+    counters.rangesTotal++;
+    const body = yield* range(read, read.revision > 0 ? read.revision : revision);
+    parent.responses[position] = { tag: OP_RANGE, revision, body };
+    if (--budget.records < 0 || budget.isSpent) yield budget.renew();
   }
-  const ops = succeeded ? request.success : request.failure;
-  const parent: TxnResponse<Part> = { succeeded, responses: new Array(ops.length) };
-  for (let position = 0; position < ops.length; position++) {
-    const op = ops[position]!;
-    if (op.requestTxn === null) steps.push({ op, parent, position });
-    else parent.responses[position] = yield* evaluate(op.requestTxn, state);
-  }
-  return parent;
+  // For a write, `endWrite` counts the transaction.
+  if (plan.comparisonsCount + plan.steps.length > 1) counters.txnsTotal++;
+  return response;
+}
+
+/** Runs a read-only transaction at the current revision, and returns the body of its response. */
+export function* readTxnBody(
+  mvcc: MvccStore,
+  request: etcdserverpb.TxnRequest,
+  budget: SliceBudget,
+): Generator<void, Uint8Array> {
+  const range: RangeRunner = function* (read, revision) {
+    const key = readKey(mvcc, read, revision);
+    if (key === null) return yield* readRange(mvcc, read, revision, budget);
+    budget.bytes -= key.length;
+    return [key];
+  };
+  return yield* encodeResponse(
+    yield* readTxn(mvcc, request, { budget, revision: mvcc.revision, range }),
+  );
+}
+
+/** Encodes a response that contains no `PinnedRange` in one array. */
+export function encodeResponse(layout: Response | ResponseParts): Generator<void, Uint8Array> {
+  return joinChunks(partsOf(layout) as Uint8Array[]);
+}
+
+export function partsOf(layout: Response | ResponseParts): ResponseParts {
+  if (Array.isArray(layout)) return layout;
+  const parts: ResponseParts = [];
+  layOutTxn(layout, parts);
+  return parts;
 }
 
 function check(mvcc: MvccStore, op: etcdserverpb.RequestOp, current: number): void {

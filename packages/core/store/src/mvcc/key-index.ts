@@ -308,6 +308,17 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return !history.isTombstone(node);
   }
 
+  /** Like `findAt`, but finds the newest revision before (main, sub). */
+  findBefore(id: number, main: number, sub: number): boolean {
+    const newest = this.modRevision(id);
+    if (newest < main || (newest === main && this.modSub(id) < sub)) return this.findAt(id, main);
+    const node = this.historyBefore(id, main, sub);
+    if (node === 0) return false;
+    this.foundMain = this.#history.main(node);
+    this.foundSub = this.#history.sub(node);
+    return !this.#history.isTombstone(node);
+  }
+
   /**
    * Returns the position of the key's newest superseded revision for `visitHistory`, or 0 if there
    * is none.

@@ -311,7 +311,7 @@ export class MvccStore implements HistoryReader {
   /**
    * Writes one key. `checkPut` must have passed against the current state or the state before the
    * transaction. If `wantsPrevious` is set, appends the previous record to `writer` with
-   * `previousTag`.
+   * `previousTag`, unless that is 0.
    */
   put(put: PutFields, previousTag: number): void {
     const index = this.index;
@@ -336,9 +336,10 @@ export class MvccStore implements HistoryReader {
     record.leaseHigh = put.leaseHigh;
     const oldLow = oldVersion === 0 ? 0 : index.leaseLow(id);
     const oldHigh = oldVersion === 0 ? 0 : index.leaseHigh(id);
-    if (oldVersion !== 0 && (put.wantsPrevious || put.ignoresValue)) {
+    const wantsPrevious = put.wantsPrevious && previousTag !== 0;
+    if (oldVersion !== 0 && (wantsPrevious || put.ignoresValue)) {
       const previous = this.recordAt(index.modRevision(id), index.modSub(id));
-      if (put.wantsPrevious) this.writer.field(previousTag, previous);
+      if (wantsPrevious) this.writer.field(previousTag, previous);
       if (put.ignoresValue) {
         this.#reader.read(previous);
         record.valueBytes = previous;

@@ -12,6 +12,7 @@ import { checkTxn } from "../kv/txn-check.ts";
 import type { ApplyOutcome } from "../response.ts";
 import { Store, type StoreOptions } from "../store.ts";
 import { MemoryBackend } from "./memory-backend.ts";
+import { readPinned } from "./pinned-body.ts";
 
 export { finish };
 
@@ -78,7 +79,8 @@ export class StoreHarness {
   #body(request: RaftRequest): Uint8Array {
     const outcome = this.apply(request);
     if (outcome.error !== null) throw outcome.error;
-    return outcome.response!.body;
+    const { body, deferred } = outcome.response!;
+    return deferred === undefined ? body : finish(readPinned(this.store, deferred)).body;
   }
 
   put(

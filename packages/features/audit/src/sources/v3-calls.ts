@@ -1,6 +1,6 @@
 /** Observes gRPC calls, whether they come over HTTP/2, through the gateway or from an extension. */
 
-import { type Clock, concatBytes } from "@kvorum/base";
+import { type Clock, concatBytes, EMPTY_BYTES } from "@kvorum/base";
 import { GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
 import type {
   InterceptedRequest,
@@ -100,10 +100,11 @@ class CallObserver implements RequestObserver {
     if (this.#isRejected) this.#request.reject(GrpcStatus.Unavailable, UNAVAILABLE_MESSAGE);
   }
 
-  proposalSettled({ index, revision, error }: SettledProposal): void {
+  proposalSettled({ index, revision, summary, error }: SettledProposal): void {
     if (revision > 0) this.#event.revision = revision;
     if (index > 0) this.#event.index = index;
     this.#isApplied = error === null;
+    if (summary !== undefined) this.sent(EMPTY_BYTES, summary);
   }
 
   sent(head: Uint8Array, body: Uint8Array): void {

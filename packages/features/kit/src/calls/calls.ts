@@ -3,7 +3,7 @@
  */
 
 import type { Method } from "@kvorum/client";
-import type { Init } from "@kvorum/proto";
+import { errorTable, type Init } from "@kvorum/proto";
 import {
   type ExtensionHost,
   type Identity,
@@ -153,6 +153,10 @@ export class Calls {
   #convert(error: unknown, kind: "read" | "write", advice = "use the gRPC API"): unknown {
     if (!(error instanceof LocalCallError)) return error;
     if (this.#canceled !== null) return this.#canceled;
+    if (error.message === errorTable.TxnResponseTooLarge.text) {
+      const detail = `the response would exceed ${maxResponseBytesOf(this.host)} bytes; ${advice}`;
+      return new Problem("ResponseTooLarge", detail, { outcome: "did not happen" });
+    }
     if (!error.isResponseTooLarge)
       return problemOfCall(error.status, error.message, kind, error.detail);
     const outcome = kind === "read" ? "did not happen" : "may have happened";

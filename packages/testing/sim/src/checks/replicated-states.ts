@@ -31,8 +31,7 @@ export class ReplicatedStates {
       before: () => {},
       applied: ({ index, type }, outcome) => {
         if (outcome.isReplay) return;
-        // The quota applies to the size of each member's own file.
-        if (!outcome.raiseNoSpace) this.#observe(this.#results, index, member, resultOf(outcome));
+        this.#observe(this.#results, index, member, resultOf(outcome));
         // The store receives Raft's new configuration only after the change has been applied.
         const isComplete = type !== raftpb.EntryType.EntryConfChange;
         if (isComplete && index % COMPARED_EVERY === 0) this.compare(member, store);
