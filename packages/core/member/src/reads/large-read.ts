@@ -11,7 +11,7 @@ import type { PinnedRead, ReadRequest, Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { SlicedJobs } from "../background/sliced-jobs.ts";
 import type { RecordReaders } from "../common/record-readers.ts";
-import { MAX_TXN_BUDGETS, MAX_TXN_BYTES_PER_KEY } from "./limits.ts";
+import { MAX_TXN_BUDGETS, MAX_TXN_BYTES, MAX_TXN_BYTES_PER_KEY } from "./limits.ts";
 import type { ReadBudget, ReadTicket } from "./read-budget.ts";
 import { RecordQueue } from "./record-queue.ts";
 
@@ -206,6 +206,7 @@ export class LargeRead {
   #enter(selectionBytes: number): void {
     const { budget, store } = this.#parts;
     const maxTxnBytes = Math.max(
+      MAX_TXN_BYTES,
       MAX_TXN_BUDGETS * budget.limitBytes,
       MAX_TXN_BYTES_PER_KEY * store.indexedKeysCount,
     );

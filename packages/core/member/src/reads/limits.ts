@@ -9,8 +9,9 @@ export const READS_BUDGET_SHARE = 1 / 8;
 
 /**
  * A read larger than the budget runs alone. A transaction, whose ranges may overlap, is rejected if its
- * selected keys need more than this many budgets, and also more than this many bytes for each stored key.
+ * selected keys exceed all of these: a fixed size, a multiple of the budget, and a size per stored key.
  */
+export const MAX_TXN_BYTES = 64 << 20;
 export const MAX_TXN_BUDGETS = 2;
 export const MAX_TXN_BYTES_PER_KEY = 256;
 

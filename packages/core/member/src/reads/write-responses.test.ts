@@ -76,6 +76,6 @@ test("a read-only transaction is rejected if its overlapping ranges would exhaus
     const request = etcdserverpb.decodeTxnRequest(etcdserverpb.encodeTxnRequest({ success }));
     return serve(fixture, request, new Call());
   };
-  assert.equal(await read(14), null);
-  assert.equal(((await read(16)) as RequestError).code, "TxnTooExpensive");
+  assert.equal(await read(20), null);
+  assert.equal(((await read(4000)) as RequestError).code, "TxnTooExpensive");
 });
