@@ -133,3 +133,46 @@ test("the log leaves a reserve on the member's own disk", { skip }, async (t) =>
   fs.rmSync(at("filler"));
   await until(() => contains(at("audit.log"), "low"));
 });
+
+test("a startup writes a Gap record unless the previous run wrote all of its records", async (t) => {
+  using directory = TemporaryDirectory.create({ name: "audit" });
+  const logPath = join(directory.path, "audit.log");
+  const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  const [program, ...args] = kvorumServer()!.argv;
+  const dataDir = join(directory.path, "data");
+  const flags = [
+    `--data-dir=${dataDir}`,
+    `--listen-client-urls=${client}`,
+    `--advertise-client-urls=${client}`,
+    `--listen-peer-urls=${peer}`,
+    `--audit-log-path=${logPath}`,
+  ];
+  const text = () => (fs.existsSync(logPath) ? fs.readFileSync(logPath, "utf8") : "");
+  /** Runs a member, and returns the methods that it has logged. */
+  const run = async (signal: NodeJS.Signals): Promise<string> => {
+    const { length } = text();
+    const child = spawn(program, [...args, ...flags], { stdio: ["ignore", "ignore", "pipe"] });
+    t.after(() => child.kill("SIGKILL"));
+    let output = "";
+    child.stderr.on("data", (chunk) => (output += chunk));
+    await until(() => output.includes("ready to serve client") && text().length > length);
+    await fetch(`${client}/version`);
+    child.kill(signal);
+    await once(child, "exit");
+    return [
+      ...text()
+        .slice(length)
+        .matchAll(/"api":"audit","method":"(\w+)"/g),
+    ]
+      .map((match) => match[1])
+      .join();
+  };
+  assert.equal(await run("SIGKILL"), "Start");
+  // Only the data directory shows the crash.
+  fs.rmSync(logPath);
+  assert.equal(await run("SIGTERM"), "Start,Gap,Stop");
+  assert.equal(await run("SIGKILL"), "Start");
+  // Only the log shows the crash.
+  fs.rmSync(dataDir, { recursive: true });
+  assert.equal(await run("SIGKILL"), "Start,Gap");
+});

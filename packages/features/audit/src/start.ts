@@ -15,6 +15,7 @@ import { BUFFER_BYTES, POLICY_POLL_MS, STRICT_BUFFER_FACTOR } from "./limits.ts"
 import { type Destination, openStdout } from "./output/destination.ts";
 import { LogFile } from "./output/log-file.ts";
 import { LogWriter } from "./output/log-writer.ts";
+import { lacksStopRecord, UnflushedMarker } from "./output/previous-run.ts";
 import { Policy } from "./policy/policy.ts";
 import { PolicyFile, readHmacKey } from "./policy/policy-file.ts";
 import { auditFeature } from "./routes.ts";
@@ -56,7 +57,18 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
     },
   });
   const note = (method: string) => writer.append(`,"api":"audit","method":"${method}"`);
+  const marker = host.config.inMemory ? null : new UnflushedMarker(host.config.dataDir);
+  const hasGap = marker?.exists || (await endsUncleanly(host));
   note("Start");
+  // The number of lost records is unknown, so this record has no count.
+  if (hasGap) note("Gap");
+  void host.ready.then(() => {
+    try {
+      marker?.create();
+    } catch (error) {
+      log.warn("failed to create the audit log's marker file", { error: goErrorText(error) });
+    }
+  });
   // Strict mode must know whether the file is writable before it admits the first request.
   if (isStrict && flags["audit-log-path"] !== "-") await writer.flush();
   host.onStop(async () => {
@@ -64,6 +76,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
     await writer.close();
     if (writer.pendingBytes > 0)
       log.error("audit records were lost", { bytes: writer.pendingBytes });
+    else marker?.remove();
   });
 
   const auditor = new Auditor({
@@ -106,6 +119,17 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
       }
     }
   });
+}
+
+/** An unreadable log does not prevent a startup, and is assumed to lack records. */
+async function endsUncleanly({ flags, log }: ExtensionHost<Flags>): Promise<boolean> {
+  const path = flags["audit-log-path"];
+  try {
+    return path !== "-" && (await lacksStopRecord(path));
+  } catch (error) {
+    log.warn("failed to read the end of the audit log", { error: goErrorText(error) });
+    return true;
+  }
 }
 
 function openDestination(host: ExtensionHost<Flags>): Destination {

@@ -53,7 +53,7 @@ export async function startAuditedMember(
           JSON.parse(line);
         return stable;
       })
-      .filter(({ method }) => method !== "Start");
+      .filter(({ method }) => method !== "Start" && method !== "Gap");
   };
   return { ...member, logPath, policyPath, text, records };
 }

@@ -60,7 +60,10 @@ function subjectText(record: AuditRecord): string {
     ...ops.slice(0, SHOWN_OPERATIONS).map((one) => `${one.op} ${keysText(one)}`),
     ops.length > SHOWN_OPERATIONS && `${ops.length - SHOWN_OPERATIONS} more`,
     record.lease && `lease ${record.lease}`,
-    record.method === "Gap" && `${formatCount(record.count ?? 0, "record")} dropped`,
+    record.method === "Gap" &&
+      (record.count === undefined
+        ? "records may be missing after an unclean stop"
+        : `${formatCount(record.count, "record")} dropped`),
   ];
   return parts.filter(Boolean).join("; ");
 }
