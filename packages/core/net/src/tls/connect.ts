@@ -38,6 +38,8 @@ export interface TlsSettings {
    * reject the certificate.
    */
   readonly checkIdentity?: (leaf: Certificate, host: string) => void;
+  /** Called after every other check has passed. The function must throw to reject the chain. */
+  readonly admit?: (socket: TLSSocket, chain: Chain) => void;
 }
 
 /**
@@ -79,15 +81,16 @@ export function connectTls(
   const host = settings.serverName || (target.host ?? "localhost");
   const check = (verify: () => Chain | null): Error | undefined => {
     try {
-      const leaf = withTlsPrefix(() => leafOf(verify()));
-      (settings.checkIdentity ?? checkHost)(leaf, host);
+      const chain = withTlsPrefix(() => required(verify()));
+      (settings.checkIdentity ?? checkHost)(chain[0], host);
+      settings.admit?.(socket, chain);
       return undefined;
     } catch (error) {
       return error as Error;
     }
   };
   const isVerified = settings.isServerVerified !== false;
-  const socket = connect({
+  const socket: TLSSocket = connect({
     ...options,
     ...target,
     // Server Name Indication does not allow IP addresses.
@@ -153,7 +156,7 @@ function reverify(peer: Partial<DetailedPeerCertificate>): Chain | null {
   return chain;
 }
 
-function leafOf(chain: Chain | null): Certificate {
+function required(chain: Chain | null): Chain {
   if (chain === null) throw new CertificateError("the server presented no certificate");
-  return chain[0];
+  return chain;
 }

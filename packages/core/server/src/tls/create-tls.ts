@@ -115,7 +115,12 @@ export async function createTls(
     const peerSide = await serve("peer", peer, config.listenPeerUrls);
     // Other members may have https URLs even if this one does not.
     checkFiles(peer.files);
-    const dialPeer = peerDialing({ ...peer, protocol, domain: ports.peerDomain ?? null });
+    const dialPeer = peerDialing({
+      ...peer,
+      protocol,
+      domain: ports.peerDomain ?? null,
+      side: peerSide,
+    });
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config;
     const client = await clientSide([
       ...listenClientUrls,

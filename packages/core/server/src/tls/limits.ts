@@ -30,3 +30,7 @@ export const IDENTITY_TIMEOUT_MS = 10_000;
  * limit, clients are rejected.
  */
 export const MAX_PENDING_IDENTITIES = 256;
+/** How often the CA file and the CRL are checked for changes while connections are open. */
+export const TRUST_POLL_MS = 1000;
+/** The number of chains to verify, or of connections to close, between yield points. */
+export const RECHECKS_PER_STEP = 16;

@@ -18,6 +18,7 @@ import {
 } from "@kvorum/net";
 import type { TlsFiles } from "../config/server-config.ts";
 import { checkAllowedNames } from "./client-identity.ts";
+import type { ServerSide } from "./server-side.ts";
 
 export interface PeerDialingOptions {
   readonly files: TlsFiles;
@@ -25,6 +26,8 @@ export interface PeerDialingOptions {
   readonly isSelfSigned: boolean;
   readonly protocol: TlsProtocol;
   readonly domain: PeerDomain | null;
+  /** Applies the CRL to dialed peers. Null if no peer listener uses TLS. */
+  readonly side?: Pick<ServerSide, "admitDialed"> | null;
 }
 
 /** The domain whose SRV records list the peers (--discovery-srv). */
@@ -56,6 +59,7 @@ export function peerDialing(options: PeerDialingOptions): () => TlsSettings {
       ca: credentials.ca ?? systemCas(process.env),
       protocol,
       checkIdentity: (leaf, host) => checkPeer(leaf, host, options),
+      admit: (socket, chain) => options.side?.admitDialed(socket, chain),
     };
   });
   return () => settingsOf(read());

@@ -23,7 +23,7 @@ test("RevocationList reads DER and PEM, and reloads when the file changes", asyn
     await authority.issue({ commonName: "good" }),
     await authority.issue({ commonName: "bad" }),
   ];
-  const list = new RevocationList(path, realTimers, assert.fail);
+  const list = new RevocationList(path, realTimers, ({ reason }) => assert.fail(reason));
   assert.throws(() => list.serials(), { message: `open ${path}: no such file or directory` });
   const certificate = leafCertificate(bad.cert);
   for (const format of ["der", "pem"] as const) {
@@ -90,7 +90,7 @@ test("revokedSerials() returns the absolute value of a negative number", () => {
 
 test("every list of a file applies, and later lists only to their issuer", async (t) => {
   const path = join(temporaryDirectory(t), "crl");
-  const list = new RevocationList(path, realTimers, assert.fail);
+  const list = new RevocationList(path, realTimers, ({ reason }) => assert.fail(reason));
   const ders = [listBy("root", "01"), listBy("team", "02"), listBy("other", "03")] as const;
   const [first, second, third] = ders;
   const newline = Buffer.from("\n");
@@ -104,7 +104,9 @@ test("every list of a file applies, and later lists only to their issuer", async
       pem(second),
       Buffer.from(String(pem(third)).replaceAll("X509 ", "")),
     ],
-    [second, pem(first), third],
+    [first, pem(second), third],
+    [first, Buffer.from("# team\n"), second, Buffer.from("# other 0\n"), third],
+    [Buffer.from(String(pem(first)).replaceAll("X509 ", "")), pem(second), third],
   ]) {
     writeFileSync(path, Buffer.concat(parts));
     const revoked = await list.serials();
@@ -124,11 +126,13 @@ test("a malformed later list is skipped and reported once", async (t) => {
   for (const [parts, reason, later] of [
     [[first, second.subarray(0, 50)], /truncated/, []],
     [[first, badName, third], /invalid attribute value/, ["other 3"]],
+    [[first, second.subarray(-67), pem(third)], /not a CRL/, ["other 3"]],
+    [[pem(first), pem(second).subarray(90), pem(third)], /not a CRL/, ["other 3"]],
     [[pem(first), pem(second).subarray(0, 90)], /missing END marker/, []],
     [[pem(first), pem(second).subarray(0, 90), pem(third)], /missing END marker/, ["other 3"]],
   ] as const) {
     const skipped: string[] = [];
-    const list = new RevocationList(path, realTimers, (one) => skipped.push(one));
+    const list = new RevocationList(path, realTimers, (one) => skipped.push(one.reason));
     writeFileSync(path, Buffer.concat(parts));
     await list.serials();
     assert.deepEqual(rejectedBy(await list.serials()), ["root 1", "team 1", "other 1", ...later]);
@@ -178,7 +182,8 @@ test("a truncated first list applies once its entries are complete, or it is kno
     const shortest = der.indexOf(extensions) + (serials.length === 0 ? 1 : 0);
     const second = String(pem(listBy("team", "02"))).replace("a comment\n", "");
     for (let length = 0; length < der.length; length++) {
-      const text = String(pem(der.subarray(0, length))).replace(/-----END.*/, "");
+      // One line, because a shorter last line is not decoded.
+      const text = String(pem(der.subarray(0, length), 1000)).replace(/-----END.*/, "");
       const read = () => run(Buffer.from(text + second)).result;
       if (length < shortest) assert.throws(read, DerError, `${length} bytes`);
       else assert.deepEqual(read(), [...serials.map(toBigInt), 2n], `${length} bytes`);
@@ -193,10 +198,58 @@ test("a first PEM list that lacks its END marker is reported although it applies
   let step = steps.next();
   while (!step.done) step = steps.next();
   assert.equal(step.value.lists.length, 2);
-  assert.match(
-    step.value.skipped.join(),
-    /^the list at byte \d+: missing END marker for X509 CRL$/,
-  );
+  assert.deepEqual(step.value.faults, [
+    { reason: "the list at byte 10: missing END marker for X509 CRL", isSkipped: false },
+  ]);
+});
+
+test("text after a truncated list is not decoded as a part of it", () => {
+  const serial = "0102030405060708090a0b0c0d0e0f1011121314";
+  const text = String(pem(listOf([entry(serial, false)])));
+  const second = pem(listBy("team", "02"));
+  for (const comment of ["A".repeat(60), "Certificate Revocation List of the team ".repeat(9)]) {
+    for (let lines = 3; lines < text.split("\n").length - 1; lines++) {
+      const kept = text.split("\n").slice(0, lines);
+      const resultOf = (...between: string[]) => {
+        try {
+          return run(Buffer.from([...kept, ...between, second].join("\n"))).result;
+        } catch (error) {
+          return (error as Error).message;
+        }
+      };
+      assert.deepEqual(resultOf(comment), resultOf(), `${lines} lines`);
+    }
+  }
+});
+
+test("the last intact file also applies while a list is malformed", async (t) => {
+  const path = join(temporaryDirectory(t), "crl");
+  const list = new RevocationList(path, realTimers, () => {});
+  const rejectedAfter = async (...parts: Buffer[]) => {
+    writeFileSync(path, Buffer.concat(parts));
+    await list.refresh();
+    return rejectedBy(list.lastUsable).filter((one) => one.startsWith("team"));
+  };
+  const [team, damaged] = [listBy("team", "02"), listBy("team", "02").subarray(0, 50)];
+  assert.deepEqual(await rejectedAfter(listOf([])), []);
+  assert.deepEqual(await rejectedAfter(listOf([]), team), ["team 2"]);
+  assert.deepEqual(await rejectedAfter(listBy("root", "01"), damaged), ["team 1", "team 2"]);
+  assert.deepEqual(await rejectedAfter(listOf([]), damaged), ["team 2"]);
+  assert.deepEqual(await rejectedAfter(damaged), ["team 2"]);
+  assert.deepEqual(await rejectedAfter(listOf([])), []);
+});
+
+test("load() fails only if the entries of a list are unreadable", async (t) => {
+  const path = join(temporaryDirectory(t), "crl");
+  const load = () => new RevocationList(path, realTimers, () => {}).load();
+  await load();
+  const valid = pem(listBy("team", "02"));
+  writeFileSync(path, Buffer.concat([valid, valid.subarray(0, valid.indexOf("-----END"))]));
+  await load();
+  for (const parts of [[valid.subarray(0, 90)], [valid, valid.subarray(0, 90)]]) {
+    writeFileSync(path, Buffer.concat(parts));
+    await assert.rejects(load, { name: "TlsInputError", message: /^x509: malformed crl in / });
+  }
 });
 
 /** Returns the issuers and serial numbers that are rejected, out of nine certificates. */

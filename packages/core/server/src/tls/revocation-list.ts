@@ -6,25 +6,67 @@
 
 import { messageOf, type Timers } from "@kvorum/base";
 import { TlsInputError, watchFile } from "@kvorum/net";
-import { type RevokedSerials, revokedSerials } from "./revoked-serials.ts";
+import {
+  type CrlFault,
+  type CrlFile,
+  type RevokedSerials,
+  revokedSerials,
+} from "./revoked-serials.ts";
+
+const NO_LISTS: CrlFile = { lists: [], faults: [] };
 
 export class RevocationList {
   readonly #path: string;
   readonly #readFile: () => Buffer;
   readonly #timers: Timers;
-  readonly #onSkipped: (reason: string) => void;
+  readonly #onFault: (fault: CrlFault) => void;
   #bytes: Buffer | null = null;
-  #serials: RevokedSerials | Promise<RevokedSerials> = { lists: [], skipped: [] };
+  #serials: CrlFile | Promise<CrlFile> = NO_LISTS;
+  #lastUsable = NO_LISTS;
+  /** The last file without a malformed list, or else the first. It also applies while there is one. */
+  #lastIntact = NO_LISTS;
 
   /**
    * The file is read lazily.
-   * @param onSkipped - called for each malformed list after the first, each time the file is parsed
+   * @param onFault - called for each malformed list that does not make the whole file unusable,
+   *   each time the file is parsed
    */
-  constructor(path: string, timers: Timers, onSkipped: (reason: string) => void) {
-    this.#onSkipped = onSkipped;
+  constructor(path: string, timers: Timers, onFault: (fault: CrlFault) => void) {
+    this.#onFault = onFault;
     this.#path = path;
     this.#readFile = watchFile(path);
     this.#timers = timers;
+  }
+
+  /** The serial numbers as of the last time that the file was usable. Does not read the file. */
+  get lastUsable(): RevokedSerials {
+    return this.#lastUsable;
+  }
+
+  /** Updates `lastUsable`, unless the file is unusable. The handshakes report that. */
+  async refresh(): Promise<void> {
+    try {
+      await this.serials();
+    } catch (error) {
+      if (!(error instanceof TlsInputError)) throw error;
+    }
+  }
+
+  /**
+   * Reads the file at startup, when there is no earlier file to fall back on. A file that cannot
+   * be opened is tolerated, because every certificate is rejected until it appears.
+   * @throws TlsInputError if the entries of a list are unreadable
+   */
+  async load(): Promise<void> {
+    let reading: CrlFile | Promise<CrlFile>;
+    try {
+      reading = this.serials();
+    } catch (error) {
+      if (error instanceof TlsInputError) return;
+      throw error;
+    }
+    const skipped = (await reading).faults.find(({ isSkipped }) => isSkipped);
+    if (skipped !== undefined) throw this.#malformed(skipped.reason);
   }
 
   /**
@@ -32,39 +74,46 @@ export class RevocationList {
    * a change. The promise rejects with a TlsInputError if the first list is malformed.
    * @throws TlsInputError if the file cannot be read
    */
-  serials(): RevokedSerials | Promise<RevokedSerials> {
+  serials(): CrlFile | Promise<CrlFile> {
     const bytes = this.#readFile();
     if (bytes !== this.#bytes) {
-      const reading = this.#read(bytes);
+      const reading: Promise<CrlFile> = this.#read(bytes).then((file) => {
+        const serials =
+          file.faults.length === 0
+            ? file
+            : { ...file, lists: [...file.lists, ...this.#lastIntact.lists] };
+        if (this.#serials !== reading) return serials;
+        if (file.faults.length === 0 || this.#lastIntact === NO_LISTS) this.#lastIntact = file;
+        this.#serials = this.#lastUsable = serials;
+        return serials;
+      });
       this.#bytes = bytes;
       this.#serials = reading;
-      reading.then(
-        (serials) => {
-          if (this.#serials === reading) this.#serials = serials;
-        },
-        () => {
-          // The rejected promise stays cached and reports the error to every caller.
-        },
-      );
+      reading.catch(() => {
+        // The rejected promise stays cached and reports the error to every caller.
+      });
     }
     return this.#serials;
   }
 
   /** Parses the list incrementally, because it may be long. */
-  async #read(bytes: Buffer): Promise<RevokedSerials> {
+  async #read(bytes: Buffer): Promise<CrlFile> {
     try {
       const job = revokedSerials(bytes);
       for (;;) {
         const step = job.next();
         if (step.done === true) {
-          for (const reason of step.value.skipped) this.#onSkipped(reason);
+          for (const fault of step.value.faults) this.#onFault(fault);
           return step.value;
         }
         await new Promise<void>((resolve) => this.#timers.soon(resolve));
       }
     } catch (cause) {
-      const reason = messageOf(cause);
-      throw new TlsInputError(`x509: malformed crl in ${this.#path}: ${reason}`, { cause });
+      throw this.#malformed(messageOf(cause), cause);
     }
+  }
+
+  #malformed(reason: string, cause?: unknown): TlsInputError {
+    return new TlsInputError(`x509: malformed crl in ${this.#path}: ${reason}`, { cause });
   }
 }

@@ -3,7 +3,8 @@
  * (docs/spec/peer-protocol.md 11).
  *
  * The certificate, key, CA file and CRL are reloaded when they change. Sessions are never resumed,
- * so every connection goes through all checks.
+ * so every connection goes through all checks. If the CA file or the CRL changes, the open
+ * connections are verified again.
  */
 
 import { constants } from "node:crypto";
@@ -12,6 +13,7 @@ import { createSecureContext, type SecureContextOptions, type TLSSocket } from "
 import type { Clock, Timers } from "@kvorum/base";
 import { UnfinishedHandshakes } from "@kvorum/http2";
 import {
+  CertificateError,
   type Chain,
   memoizeLast,
   onChainBudgetExhausted,
@@ -23,13 +25,19 @@ import {
   TlsInputError,
   type TlsProtocol,
   TrustStore,
+  verifyChain,
   verifyPeer,
   watchTlsFiles,
   withTlsPrefix,
 } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 import type { TlsFiles } from "../config/server-config.ts";
-import { IdentityRejected, type IdentityRules, type NameResolver } from "./client-identity.ts";
+import {
+  checkRevocation,
+  IdentityRejected,
+  type IdentityRules,
+  type NameResolver,
+} from "./client-identity.ts";
 import { ConnectionStarts } from "./connection-starts.ts";
 import {
   HANDSHAKE_GRACE_MS,
@@ -37,8 +45,10 @@ import {
   MAX_UNFINISHED_HANDSHAKES_PER_ADDRESS,
   MIN_HANDSHAKE_COST_MS,
 } from "./limits.ts";
+import { OpenConnections, type Presented } from "./open-connections.ts";
 import { NO_CERTIFICATE } from "./rejection.ts";
 import { RevocationList } from "./revocation-list.ts";
+import type { CrlFault, RevokedSerials } from "./revoked-serials.ts";
 
 const CHAIN_BUDGET_WARNING =
   "stopped reading whole certificate chains, because this version of Node.js leaks them; " +
@@ -69,7 +79,11 @@ export class ServerSide {
   /** Shared by all listeners of this side. */
   readonly handshakes: UnfinishedHandshakes<Socket>;
   readonly starts: ConnectionStarts;
+  /** Call its `verifyAgain` after any change of the rules in `#rejectionOf`. */
+  readonly connections: OpenConnections;
   readonly #load: () => Loaded;
+  /** The rules for open connections. `trusted` is null without a CA file. */
+  #rules: { trusted: TrustStore | null; revoked: RevokedSerials | undefined } | null = null;
 
   private constructor(options: ServerSideOptions, revoked: RevocationList | null) {
     const { files } = options;
@@ -99,19 +113,78 @@ export class ServerSide {
     const read = watchTlsFiles({ ...files, caFile: files.trustedCaFile });
     const load = memoizeLast((credentials: TlsCredentials) => prepare(credentials, options));
     this.#load = () => load(read());
+    this.connections = new OpenConnections({
+      clock: this.clock,
+      timers: this.timers,
+      reload: () => this.#reload(files.trustedCaFile !== ""),
+      rejectionOf: (presented) => this.#rejectionOf(presented),
+      onClose: ({ chain: [leaf] }, error, connections) =>
+        this.logger.warn(
+          `closed ${this.name} connections whose certificate is no longer accepted`,
+          {
+            "common-name": leaf.commonName,
+            connections,
+            error,
+          },
+        ),
+    });
   }
 
   /** @throws TlsInputError if a file is unusable */
   static async open(options: ServerSideOptions): Promise<ServerSide> {
     const { crlFile } = options.files;
     const { logger, timers } = options;
-    const warnOfList = (error: string): void =>
-      logger.warn("skipped a malformed certificate revocation list", { path: crlFile, error });
+    const warnOfList = ({ reason, isSkipped }: CrlFault): void => {
+      const action = isSkipped ? "skipped a malformed" : "applied a truncated";
+      logger.warn(`${action} certificate revocation list`, { path: crlFile, error: reason });
+    };
     const revoked = crlFile === "" ? null : new RevocationList(crlFile, timers, warnOfList);
     onChainBudgetExhausted(() => logger.warn(CHAIN_BUDGET_WARNING, { node: process.version }));
     const side = new ServerSide(options, revoked);
     side.context();
+    if (side.requiresCertificate) await revoked?.load();
     return side;
+  }
+
+  /**
+   * Checks the certificate of a peer that this member has dialed, and tracks the connection. A
+   * revoked member would otherwise keep exchanging messages over the connections of the others.
+   * @throws IdentityRejected
+   */
+  admitDialed(socket: TLSSocket, chain: Chain): void {
+    const { revoked } = this.identity;
+    if (revoked !== null) {
+      // If this finds a change, the next poll or the next attempt applies it.
+      void revoked.refresh();
+      checkRevocation(chain, revoked.lastUsable);
+    }
+    this.connections.add(socket, chain, "server");
+    // The handshake used the CA file as it was when dialing started.
+    this.connections.verifyAgainSoon();
+  }
+
+  /** An unusable file changes nothing, so that a renewal in progress closes no connection. */
+  async #reload(hasCaFile: boolean): Promise<boolean> {
+    await this.identity.revoked?.refresh();
+    const previous = this.#rules;
+    const revoked = this.identity.revoked?.lastUsable;
+    let trusted = previous?.trusted ?? null;
+    try {
+      if (hasCaFile) trusted = this.#load().trusted;
+    } catch (error) {
+      if (!(error instanceof TlsInputError)) throw error;
+    }
+    this.#rules = { trusted, revoked };
+    return trusted !== previous?.trusted || revoked !== previous.revoked;
+  }
+
+  #rejectionOf({ chain, role, verifiedMs }: Presented): string | null {
+    const { trusted, revoked } = this.#rules ?? {};
+    const rejection = revoked ? rejectionBy(() => checkRevocation(chain, revoked)) : null;
+    if (rejection !== null || !trusted) return rejection;
+    const at = (nowMs: number) => rejectionBy(() => verifyChain(chain, { trusted, role, nowMs }));
+    // Expiry closes no connection. A renewed CA may not have been valid at the handshake, though.
+    return at(verifiedMs) && at(this.clock.wallMs());
   }
 
   /**
@@ -133,6 +206,17 @@ export class ServerSide {
       if (chain === null) throw new IdentityRejected(NO_CERTIFICATE);
       return chain;
     });
+  }
+}
+
+function rejectionBy(check: () => void): string | null {
+  try {
+    check();
+    return null;
+  } catch (error) {
+    if (error instanceof CertificateError || error instanceof IdentityRejected)
+      return error.message;
+    throw error;
   }
 }
 

@@ -230,6 +230,7 @@ export class TlsTerminator {
       checkAllowedNames(chain[0], side.identity);
       authorizeClient(socket, chain[0].commonName);
       if (this.#passesWithoutWaiting(chain, handshake)) {
+        side.connections.add(socket, chain, "client");
         onSecure(socket);
         return;
       }
@@ -240,8 +241,13 @@ export class TlsTerminator {
       reject(error);
       return;
     }
-    this.#checkLater(chain, socket, handshake).then(() => {
-      if (!socket.destroyed) onSecure(socket);
+    const verified = chain;
+    this.#checkLater(verified, socket, handshake).then(() => {
+      if (socket.destroyed) return;
+      side.connections.add(socket, verified, "client");
+      // The files may have changed during the wait.
+      side.connections.verifyAgainSoon();
+      onSecure(socket);
     }, reject);
   }
 

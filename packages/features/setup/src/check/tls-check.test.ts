@@ -35,7 +35,7 @@ test("check names each mistake in a configuration file", async () => {
   }
 });
 
-test("check warns of a malformed later list in a CRL file", async () => {
+test("check reports a malformed later list in a CRL file", async () => {
   using space = new Workspace();
   await space.init("--local", "a");
   const [file, crl] = [space.outside("edited.yml"), space.outside("both.crl")];
@@ -43,8 +43,8 @@ test("check warns of a malformed later list in a CRL file", async () => {
   writeFileSync(crl, Buffer.concat([valid, valid.subarray(0, 50)]));
   writeFileSync(file, `client-crl-file: ${crl}\n${space.read("a/etcd.conf.yml")}`);
   const { exit, stdout } = await space.run(["cert", "check", file]);
-  assert.match(stdout, /WARNING: .*both.crl is partly ignored: the list at byte \d+: /);
-  assert.equal(exit, 1);
+  assert.match(stdout, /ERROR: .*both.crl is partly ignored: the list at byte \d+: /);
+  assert.equal(exit, 2);
 });
 
 test("check reports the validity period", async () => {
