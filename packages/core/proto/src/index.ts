@@ -32,6 +32,7 @@ export {
   isStaleTokenReason,
   RENEWED_TOKEN_CLAIM,
   RENEWED_TOKEN_PREFIX,
+  resumesWithLogin,
 } from "./stale-token.ts";
 export { bigintSize, int64Size, pairSize, writeBigInt, writeCounter, writePair } from "./varint.ts";
 export {

@@ -41,6 +41,12 @@ export function isRenewedToken(token: string): boolean {
   return RENEWED_TOKEN.test(token);
 }
 
+/** Whether the caller is Go's client, and has no token that could be outdated on its next stream. */
+export function resumesWithLogin(call: Call): boolean {
+  const token = call.metadata("token") ?? call.metadata("authorization") ?? "";
+  return isGoClient(call) && (token === "" || isRenewedToken(token));
+}
+
 /** Whether the caller is etcd's Go client. */
 export function isGoClient(call: Call): boolean {
   return (

@@ -467,6 +467,7 @@ function addV2Api(startup: Startup, member: GrpcMember, passwords: Passwords): v
     scheduler: Scheduler.of(ports),
     trustsCertificates: config.clientTls.clientCertAuth,
     isV2Explicit: config.isV2Explicit,
+    rechecksWatches: config.authRecheckWatches,
     isProbeOnly: probeOnlyTest(config),
   });
   stops.streams.defer(() => v2.close());

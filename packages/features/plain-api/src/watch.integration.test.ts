@@ -81,6 +81,22 @@ test("a stream closes with a problem document when permission is revoked or the 
   assert.equal((await ofRoot())?.data.code, "Stopped");
 });
 
+test("a new password closes the streams that were opened with the old one, or with its token", async (t) => {
+  const { api, etcd } = await startWithApi(t);
+  await enableAuth(etcd);
+  const root = { headers: basic("root", "pw") };
+  const body = { name: "alice", password: "secret" };
+  const { token } = await etcd.raw.auth.authenticate(body);
+  const streams = [
+    await api.watch(t, "prefix=alice/", { headers: basic("alice", "secret") }),
+    await api.watch(t, "prefix=alice/", { headers: { authorization: `Bearer ${token}` } }),
+  ];
+  for (const next of streams) await next();
+  await api.send("POST /rpc/auth/user/changepw", { ...root, body: { ...body, password: "new" } });
+  await api.send("PUT /keys/alice/a", root);
+  for (const next of streams) assert.equal((await next())?.data.code, "AuthFailed");
+});
+
 test("long polling returns at the first change, and advances the revision on a timeout", async (t) => {
   const { api } = await startWithApi(t);
   await api.put("a", "1");

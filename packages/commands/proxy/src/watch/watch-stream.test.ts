@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GrpcRoutes } from "@kvorum/http2";
-import { type Init, etcdserverpb as pb } from "@kvorum/proto";
+import { errorTable, GrpcStatus, type Init, etcdserverpb as pb } from "@kvorum/proto";
 import { RenewedTokens } from "../grpc/renewed-tokens.ts";
 import { FRAGMENT_BYTES } from "../limits.ts";
 import { PausableCall } from "../testing/resuming-client.ts";
@@ -13,7 +13,7 @@ import { registerWatch } from "./watch-stream.ts";
 const at = (revision: number) => ({ ...pb.createResponseHeader(), revision });
 
 /** Opens a client's stream on a hub whose part the test plays. */
-function openStream() {
+function openStream(metadata: Record<string, string> = {}) {
   const watchers: HubWatcher[] = [];
   const joined = new Set<HubWatcher>();
   const hub = {
@@ -29,7 +29,7 @@ function openStream() {
   };
   const routes = new GrpcRoutes();
   registerWatch(routes, hub as unknown as WatchHub, new RenewedTokens());
-  const call = new PausableCall(WATCH);
+  const call = new PausableCall(WATCH, { metadata });
   routes.find(WATCH)!.bidiStreamHandler!(call);
   const take = () => call.messages.splice(0).map((message) => pb.decodeWatchResponse(message));
   return {
@@ -145,4 +145,16 @@ test("a full stream sends nothing, and only a watcher with an event leaves, to r
   stream.call.isPaused = false;
   stream.call.drain();
   assert.deepEqual([stream.hub.joined.has(late), late.nextRevision], [true, 20]);
+});
+
+test("Go's client reopens its stream if a watch loses its access, and other clients get the reason", () => {
+  const go = { "client-api-version": "3.7", "user-agent": "grpc-go/1.80.0" };
+  for (const { text: cancelReason } of [errorTable.PermissionDenied, errorTable.UserEmpty]) {
+    const outcomes = [go, { ...go, token: "fixed" }, {}].map((metadata) => {
+      const stream = openStream(metadata);
+      stream.watch({}).canceled({ ...pb.createWatchResponse(), canceled: true, cancelReason });
+      return stream.call.status ?? stream.take().at(-1)!.cancelReason;
+    });
+    assert.deepEqual(outcomes, [GrpcStatus.Unavailable, cancelReason, cancelReason]);
+  }
 });

@@ -6,7 +6,7 @@
  * index that it depends on. Until this member has applied that index, `isTokenPending` returns true
  * and the token cannot be validated. The call then waits for a read index, after which this member
  * knows every token that any member has issued. A signed token (--auth-token=jwt) is
- * self-contained.
+ * self-contained, and valid until it expires, or its user is deleted or gets a new password.
  */
 
 import { equalBytes } from "@kvorum/base";
@@ -99,14 +99,21 @@ export class Callers {
   /**
    * Returns the caller and the auth revision that applies to it, or null if auth is disabled. An
    * anonymous caller has an empty name.
-   * @throws RequestError InvalidAuthToken.
+   * @throws RequestError InvalidAuthToken, or AuthFailed if the password of a local call's user has
+   *   changed since it was verified.
    */
   of(call: CallOrigin): Caller | null {
     const auth = this.#auth;
     if (!auth.isEnabled) return null;
     const assigned = this.#assigned.get(call.peer);
     if (assigned === "system" || assigned?.isPreauthorized === true) return auth.rootCaller;
-    if (assigned !== undefined) return this.#byName(assigned.user);
+    if (assigned !== undefined) {
+      const { user, passwordRevision = Infinity } = assigned;
+      // The permission checks reject a deleted user.
+      if (passwordRevision < auth.passwordRevision(user) && auth.user(user) !== undefined)
+        throw new RequestError("AuthFailed");
+      return this.#byName(user);
+    }
     const token = tokenOf(call);
     if (token === undefined) return this.#certified(call) ?? NO_CALLER;
     return call.waiter ? this.#ofWaiter(token, call.waiter) : this.#byToken(token);
@@ -142,7 +149,7 @@ export class Callers {
   }
 
   #byToken(token: string): Caller {
-    const caller = this.#tokens?.callerOf(token) ?? this.#byLogToken(token);
+    const caller = this.#bySignedToken(token) ?? this.#byLogToken(token);
     if (caller === null) throw new RequestError("InvalidAuthToken");
     return caller;
   }
@@ -176,7 +183,10 @@ export class Callers {
   principalOf(call: CallOrigin): Principal {
     const assigned = this.#assigned.get(call.peer);
     if (assigned === "system") return SYSTEM_PRINCIPAL;
-    if (assigned !== undefined) return { ...assigned, auth: assigned.auth ?? "basic" };
+    if (assigned !== undefined) {
+      const { passwordRevision: _, ...principal } = assigned;
+      return { ...principal, auth: assigned.auth ?? "basic" };
+    }
     if (this.#auth.isEnabled && tokenOf(call) !== undefined) {
       try {
         const user = this.of(call)?.username;
@@ -209,8 +219,16 @@ export class Callers {
     if (!this.#auth.isEnabled) return null;
     if (text === "") return NO_CALLER;
     const token = withoutBearer(text);
-    const caller = this.#byLogToken(token) ?? this.#tokens?.callerOf(token);
+    const caller = this.#byLogToken(token) ?? this.#bySignedToken(token);
     if (caller === undefined) throw new RequestError("InvalidAuthToken");
+    return caller;
+  }
+
+  /** Returns undefined with --auth-token=simple. @throws RequestError InvalidAuthToken. */
+  #bySignedToken(token: string): Caller | undefined {
+    const caller = this.#tokens?.callerOf(token);
+    if (caller !== undefined && caller.authRevision < this.#auth.passwordRevision(caller.username))
+      throw new RequestError("InvalidAuthToken");
     return caller;
   }
 

@@ -25,6 +25,8 @@ export type Identity =
       readonly user: string;
       /** How the extension authenticated the user. Default: "basic". */
       readonly auth?: "basic" | "certificate" | "token";
+      /** If a password or token authenticated the user: `Auth.passwordRevision` at that time. */
+      readonly passwordRevision?: number;
       /**
        * The extension has checked the user's permissions itself, so the call may access any key.
        * Logs and rate limits still attribute it to the user.
@@ -126,7 +128,7 @@ export interface Authenticated {
 
 export interface Accounts {
   /** The v3 users. A snapshot from the leader replaces them. */
-  auth(): Pick<Auth, "user">;
+  auth(): Pick<Auth, "user" | "passwordRevision">;
   readonly passwords: Passwords;
   /** Resolves when recent changes through other members are applied, or if there is no quorum. */
   catchUp(): Promise<unknown>;
@@ -154,7 +156,10 @@ export async function authenticate(
     case "password":
       return (
         (await checkPassword(credentials, accounts, call)) ?? {
-          identity: { user: credentials.user },
+          identity: {
+            user: credentials.user,
+            passwordRevision: accounts.auth().passwordRevision(credentials.user),
+          },
         }
       );
     case "malformed":

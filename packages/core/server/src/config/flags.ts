@@ -176,7 +176,7 @@ const table = {
   "bcrypt-cost": of("Authentication", "uint", 10, "bcrypt cost factor for password hashing, 4 to 31."),
   "root-password-file": of("Authentication", "text", "", "Create the user root with the password in this file and enable authentication before serving clients."),
   "auth-token-ttl": of("Authentication", "uint", 300, "Time in seconds after which an unused simple token expires. 0 means 300."),
-  "auth-recheck-watches": of("Authentication", "boolean", false, "Withhold a watch's events while its user lacks the permission, and fail its stream after 30 seconds."),
+  "auth-recheck-watches": of("Authentication", "boolean", true, "Stop an open watch if its user loses the permission or gets a new password. With false, gRPC, gateway and v2 watches continue, as in etcd."),
   "auth-token-sharing": of("Authentication", "boolean", false, "Keep a simple token that is in use valid on every member, and across restarts."),
   "grpc-gateway-cert-auth": of("Authentication", "boolean", false, "With --client-cert-auth, let the JSON gateway accept a client certificate's common name as the user."),
 

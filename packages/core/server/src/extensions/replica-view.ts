@@ -183,6 +183,10 @@ export class ReplicaView {
   get authRevision(): number {
     return this.#member.store.auth.revision;
   }
+  /** Increases when the user gets a new password. See `Identity`. */
+  passwordRevision(user: string): number {
+    return this.#member.store.auth.passwordRevision(user);
+  }
   /**
    * Time since the last contact with a leader. The value may be too high by up to two heartbeat
    * intervals.

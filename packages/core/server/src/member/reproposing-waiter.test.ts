@@ -24,7 +24,12 @@ function prepare({
   const timers = new FakeTime();
   const use = (text: string) => (text === "valid" ? "ann" : undefined);
   const callers = new Callers({
-    auth: { isEnabled: true, revision: 2, tokens: { use } } as unknown as Auth,
+    auth: {
+      isEnabled: true,
+      revision: 2,
+      passwordRevision: () => 1,
+      tokens: { use },
+    } as unknown as Auth,
     tokens: isJwt ? ({ callerOf: () => OUTDATED } as unknown as TokenAuthority) : null,
     appliedIndex: () => 0,
     nowMs: () => nowMs,

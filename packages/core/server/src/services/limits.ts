@@ -17,7 +17,7 @@ export const REVOKE_ATTEMPTS = 5;
 export const OWN_LEASE_TTL_SECONDS = 60;
 
 /**
- * With --auth-recheck-watches, how long a watch's events are withheld before its stream fails, in
+ * How long a watch's events are withheld for a missing permission before the watch is stopped, in
  * milliseconds. Tools replace a permission by revoking it and then granting it.
  */
 export const WATCH_PERMISSION_GRACE_MS = 30_000;

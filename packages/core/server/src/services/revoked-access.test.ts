@@ -27,6 +27,9 @@ const KEYS = { key: utf8ToBytes("app/"), rangeEnd: utf8ToBytes("app0") };
 const NAME = utf8ToBytes("app/queue");
 const [READ, READWRITE] = [0, 2];
 const DENIED = errorTable.PermissionDenied.text;
+const GO = { "client-api-version": "3.7", "user-agent": "grpc-go/1.80.0" };
+const NPM = { "user-agent": "grpc-node-js/1.14.0" };
+const PYTHON = { "user-agent": "grpc-python/1.70.0" };
 const WAITS = ["/v3lockpb.Lock/Lock", "/v3electionpb.Election/Campaign"];
 
 /** A member with the user `app`, which may read and write `KEYS`. */
@@ -147,6 +150,18 @@ class Fixture {
   }
 }
 
+function withAgent(caller: CallerSide, agent: Record<string, string>): CallerSide {
+  return { ...caller, metadata: { ...caller.metadata, ...agent } };
+}
+
+/** The IDs of the canceled watches, with the reasons. */
+function cancellationsOf({ messages }: CallRecord): string[] {
+  return messages
+    .map((message) => pb.decodeWatchResponse(message))
+    .filter(({ canceled }) => canceled)
+    .map(({ watchId, cancelReason }) => `${watchId} ${cancelReason.replace(/.*desc = /, "")}`);
+}
+
 function valuesOf({ messages }: CallRecord): string[] {
   const events = messages.flatMap((message) => pb.decodeWatchResponse(message).events);
   return events.map(({ kv }) => bytesToUtf8(kv!.value));
@@ -189,9 +204,10 @@ test("a standby that could not enqueue itself again fails and leaves the queue",
         change(fixture);
         if (!isSigned) fixture.expireTokens();
         assert.equal(await fixture.release(), 0, String(change));
+        const isOutdated = isSigned && /revoke|grant/.test(String(change));
         assert.equal(
           waiting.errorText,
-          errorTable[isSigned ? "AuthOldRevision" : "InvalidAuthToken"].text,
+          errorTable[isOutdated ? "AuthOldRevision" : "InvalidAuthToken"].text,
         );
       }
     }
@@ -270,11 +286,11 @@ test("the whole range of a watch is checked again", async () => {
   assert.deepEqual(calls.map(valuesOf), [[], ["a"], ["b"]]);
 });
 
-test("a watch outlasts its token and password, and is not checked while auth is disabled", async () => {
+test("a watch outlasts its token, and is not checked while auth is disabled", async () => {
   const fixture = new Fixture();
   const call = await fixture.watch();
   fixture.expireTokens();
-  fixture.changePassword();
+  fixture.grant();
   fixture.put("a");
   assert.deepEqual(valuesOf(call), ["a"]);
   fixture.apply(AuthField.DISABLE);
@@ -285,20 +301,127 @@ test("a watch outlasts its token and password, and is not checked while auth is 
   assert.deepEqual(valuesOf(call), ["a", "b"]);
 });
 
-test("a watch is not checked again without the flag, for an extension, or if auth was disabled", async () => {
+test("a watch is not checked again with --auth-recheck-watches=false, or for an extension", async () => {
   const [plain, extended] = [new Fixture({ rechecksWatches: false }), new Fixture()];
-  const early = new Fixture({ isEnabled: false });
   const calls = [
     await plain.watch(),
     await extended.watch({ ...extended.login(), peer: new ExtensionPeer("here") }),
-    await early.watch({}),
   ];
-  early.apply(AuthField.ENABLE);
-  for (const fixture of [plain, extended, early]) {
+  for (const fixture of [plain, extended]) {
     fixture.revoke();
     fixture.put("a");
   }
-  assert.deepEqual(calls.map(valuesOf), [["a"], ["a"], ["a"]]);
+  assert.deepEqual(calls.map(valuesOf), [["a"], ["a"]]);
+});
+
+test("enabling auth stops anonymous watches, and checks those of a certificate", async () => {
+  const fixture = new Fixture({ isEnabled: false });
+  const callers = [{}, { metadata: GO }, { tlsCommonName: "app" }, { tlsCommonName: "other" }];
+  const calls = await Promise.all(callers.map((caller) => fixture.watch(caller)));
+  fixture.put("a");
+  fixture.apply(AuthField.ENABLE);
+  fixture.put("b");
+  await fixture.pass();
+  assert.deepEqual(calls.map(valuesOf), [["a"], ["a"], ["a", "b"], ["a"]]);
+  assert.equal(calls[0]!.errorText, errorTable.UserEmpty.text);
+  assert.equal(calls[1]!.status, GrpcStatus.Unavailable);
+});
+
+test("a new password stops the watches of earlier logins, in a way that each client notices", async () => {
+  const invalid = errorTable.InvalidAuthToken.text;
+  for (const isSigned of [false, true]) {
+    const fixture = new Fixture({ isSigned });
+    const login = fixture.login();
+    const [other, go, npm] = await Promise.all(
+      [{}, GO, NPM].map((agent) => fixture.watch(withAgent(login, agent))),
+    );
+    npm!.deliver(pb.encodeWatchRequest({ createRequest: { key: utf8ToBytes("app/idle") } }));
+    const certified = await fixture.watch({ tlsCommonName: "app" });
+    fixture.changePassword();
+    const later = await fixture.watch();
+    fixture.put("a");
+    await fixture.pass();
+    assert.deepEqual([other!, go!, npm!, certified, later].map(valuesOf), [
+      [],
+      [],
+      [],
+      ["a"],
+      ["a"],
+    ]);
+    assert.equal(other!.errorText, invalid);
+    assert.equal(go!.status, GrpcStatus.Unavailable);
+    assert.deepEqual(cancellationsOf(npm!), [`0 ${invalid}`, `1 ${invalid}`]);
+  }
+});
+
+test("the watch of a replaced user must log in again once the user has its role", async () => {
+  const fixture = new Fixture();
+  const call = await fixture.watch();
+  fixture.deleteUser();
+  fixture.put("a");
+  fixture.apply(
+    AuthField.USER_ADD,
+    pb.encodeAuthUserAddRequest({ name: "app", hashedPassword: btoa("new") }),
+  );
+  await fixture.pass(1000);
+  assert.equal(call.status, null);
+  fixture.apply(
+    AuthField.USER_GRANT_ROLE,
+    pb.encodeAuthUserGrantRoleRequest({ user: "app", role: "app" }),
+  );
+  await fixture.pass();
+  assert.deepEqual([call.errorText, valuesOf(call)], [errorTable.InvalidAuthToken.text, []]);
+});
+
+test("a client that loses one permission keeps or can resume its other watch", async () => {
+  const fixture = new Fixture();
+  const side = { key: utf8ToBytes("side"), rangeEnd: new Uint8Array(0) };
+  fixture.grant(READ, side);
+  const login = fixture.login();
+  const callers = [
+    login,
+    withAgent(login, GO),
+    { tlsCommonName: "app", metadata: GO },
+    withAgent(login, PYTHON),
+  ];
+  const calls = await Promise.all(callers.map((caller) => fixture.watch(caller)));
+  for (const call of calls) call.deliver(pb.encodeWatchRequest({ createRequest: side }));
+  fixture.revoke();
+  fixture.put("denied");
+  await fixture.pass(WATCH_PERMISSION_GRACE_MS);
+  fixture.put("a", "side");
+  // Go's client could not resume with a fixed token, which may have expired.
+  for (const call of calls.slice(0, 2))
+    assert.deepEqual([cancellationsOf(call), valuesOf(call)], [[`0 ${DENIED}`], ["a"]]);
+  assert.deepEqual(
+    calls.map(({ status }) => status),
+    [null, null, GrpcStatus.Unavailable, GrpcStatus.PermissionDenied],
+  );
+});
+
+test("a JWT is invalid once its user has a new password or is deleted, but not after other changes", async () => {
+  for (const change of ["changePassword", "deleteUser", "grant"] as const) {
+    const fixture = new Fixture({ isSigned: true });
+    const { callers } = fixture.member;
+    const token = fixture.login().metadata!["token"]!;
+    const call = { peer: new ExtensionPeer("here"), metadata: () => token };
+    fixture[change]();
+    for (const identify of [() => callers.known(call), () => callers.ofPassedToken(token)]) {
+      if (change === "grant") assert.equal(identify()?.username, "app");
+      else assert.throws(identify, { code: "InvalidAuthToken" });
+    }
+  }
+});
+
+test("a local call fails if its user's password has changed since it was verified", () => {
+  const fixture = new Fixture();
+  const { callers, store } = fixture.member;
+  const call = { peer: new ExtensionPeer("here"), metadata: () => undefined };
+  callers.assign(call.peer, { user: "app", passwordRevision: store.auth.passwordRevision("app") });
+  fixture.grant();
+  assert.equal(callers.of(call)?.username, "app");
+  fixture.changePassword();
+  assert.throws(() => callers.of(call), { code: "AuthFailed" });
 });
 
 test("Observe withholds leaders from a user without the permission, and then fails", async () => {

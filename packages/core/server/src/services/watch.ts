@@ -8,7 +8,7 @@
  * When that buffer is full, the stream rejects deliveries until the buffer drains. The hub then
  * resumes each watcher from where it stopped, so a slow reader uses no memory here. A blocked
  * stream also stops reading requests, which limits the number of responses that can queue up.
- * With --auth-recheck-watches, a watcher also rejects deliveries while its user lacks the permission.
+ * A watcher also rejects deliveries while its user lacks the permission.
  */
 
 import { bytesToLatin1, type TimerHandle, type Timers } from "@kvorum/base";
@@ -36,13 +36,12 @@ import { ExtensionPeer } from "../auth/extension-peer.ts";
 import { GatewayPeer } from "../auth/gateway-peer.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
-import { WATCH_PERMISSION_GRACE_MS } from "./limits.ts";
 import { InnerCall } from "./local-calls.ts";
 import type { LongLivedStreams } from "./long-lived-streams.ts";
 import { cancelIfRevisionLost } from "./lost-revision.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failStream, gateError, resumableStreamGate } from "./unary.ts";
-import { WatchPermission } from "./watch-permission.ts";
+import { type AccessLoss, lossReport, WatchPermissions } from "./watch-permission.ts";
 
 const PATH = "/etcdserverpb.Watch/Watch";
 /**
@@ -61,6 +60,8 @@ const NO_WATCH_ID = -1n;
  * the caller's token. The client's flow-control window allows only a few hundred.
  */
 const MAX_EARLY_REQUESTS = 20_000;
+/** Marks a watcher that is about to be stopped. */
+const ACCESS_LOST = -1;
 /** The key to use if a request's key is empty. */
 const FIRST_KEY = new Uint8Array(1);
 
@@ -72,7 +73,7 @@ export interface WatchServiceOptions {
   readonly progressNotifyIntervalMs: number;
   /** Returns a stream's jitter, a number in [0, 1). */
   readonly jitter: () => number;
-  /** --auth-recheck-watches */
+  /** --auth-recheck-watches. Default: true. */
   readonly rechecksWatches?: boolean;
   /** Overrides the size from which responses are fragmented. Only the simulator sets it. */
   readonly fragmentBytes?: number | undefined;
@@ -145,10 +146,8 @@ class WatchStream {
   #isNew = true;
   /** Whether a watch has been created, so that the token was valid at some time. */
   #wasAuthorized = false;
-  /** The user for whom the last create request was checked. Null if auth was disabled. */
-  #username: string | null = null;
-  /** Set once a watcher has lacked its permission for too long. */
-  #denial: TimerHandle | null = null;
+  /** Null if a permission is checked only when its watcher is created. */
+  readonly #permissions: WatchPermissions | null;
   /**
    * Requests that are queued until this member has applied the entry that issued the caller's
    * token. Null if no requests are waiting.
@@ -167,6 +166,13 @@ class WatchStream {
     this.#call = call;
     this.#account = call instanceof InnerCall ? call.outer : call;
     this.#options = options;
+    const isExempt =
+      options.rechecksWatches === false ||
+      // A waiter's watch reveals nothing, and withholding its event would hold up the queue.
+      (call instanceof InnerCall && call.isQueuing) ||
+      // An extension decides for itself when its clients lose access.
+      call.peer instanceof ExtensionPeer;
+    this.#permissions = isExempt ? null : new WatchPermissions(member, call);
     call.onMessage((bytes) => this.#request(bytes));
     call.onDrain(() => {
       this.#isBlocked = false;
@@ -213,7 +219,6 @@ class WatchStream {
   close(): void {
     this.#isClosed = true;
     this.#progressTimer?.cancel();
-    this.#denial?.cancel();
     for (const { watcher } of this.#watchers.values()) {
       if (watcher !== null) this.#member.store.watchHub.cancel(watcher);
     }
@@ -222,27 +227,38 @@ class WatchStream {
   }
 
   /** Whether a watcher may receive events. If not, the hub keeps offering them. */
-  permits(watcher: Watcher, permission: WatchPermission): boolean {
-    const withheldMs = permission.withheldMs(this.#member.store.auth, watcher, this.#member);
-    if (withheldMs === null) return true;
-    if (withheldMs >= WATCH_PERMISSION_GRACE_MS) {
-      // Closing a stream runs its callbacks, which must not happen during a delivery.
-      this.#denial ??= this.#options.timers.soon(() =>
-        this.#fail(new RequestError("PermissionDenied")),
-      );
+  permits(id: bigint, state: StreamWatcher, watcher: Watcher): boolean {
+    if (this.#permissions === null) return true;
+    const { auth } = this.#member.store;
+    if (state.permittedAuthRevision === auth.revision) return true;
+    if (state.permittedAuthRevision === ACCESS_LOST) return false;
+    const result = this.#permissions.check(watcher);
+    if (result === "permitted") {
+      // Disabling auth advances its revision, but enabling it does not.
+      if (auth.isEnabled) state.permittedAuthRevision = auth.revision;
+      return true;
     }
+    if (result === "withheld") return false;
+    state.permittedAuthRevision = ACCESS_LOST;
+    // Closing a stream runs its callbacks, which must not happen during a delivery.
+    this.#options.timers.soon(() => {
+      if (this.#watchers.get(id) === state) this.#reportLoss(id, result);
+    });
     return false;
   }
 
-  /** Returns null if the permission of a new watcher is not to be checked again. */
-  #trackPermission(): WatchPermission | null {
-    const call = this.#call;
-    if (this.#options.rechecksWatches !== true || this.#username === null) return null;
-    // A waiter's watch reveals nothing, and withholding its event would hold up the queue.
-    if (call instanceof InnerCall && call.isQueuing) return null;
-    // An extension decides for itself when its clients lose access.
-    if (call.peer instanceof ExtensionPeer) return null;
-    return new WatchPermission(this.#username, this.#member.store.auth.revision);
+  #reportLoss(id: bigint, loss: AccessLoss): void {
+    const error = new RequestError(loss);
+    const report = lossReport(this.#call, loss, this.#watchers.size === 1);
+    if (report === "fail") this.#fail(error);
+    else if (report === "cancel") {
+      const ids = loss === "PermissionDenied" ? [id] : [...this.#watchers.keys()];
+      for (const one of ids) this.#cancel(one, cancelReasonOf(error));
+    } else {
+      this.sendLastProgress();
+      this.#call.fail(GrpcStatus.Unavailable, "etcdserver: the access of this stream has changed");
+      this.#end();
+    }
   }
 
   hasCapacity(sizeBytes: number): boolean {
@@ -350,10 +366,10 @@ class WatchStream {
     const { callers, store } = this.#member;
     try {
       const caller = callers.of(this.#call);
-      this.#username = caller?.username ?? null;
       if (caller === null) return null;
       const key = request.key.length === 0 ? FIRST_KEY : request.key;
       store.auth.checkRange(caller, { key, rangeEnd: request.rangeEnd });
+      if (this.#permissions !== null) this.#permissions.caller = caller;
       return null;
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
@@ -425,7 +441,6 @@ class WatchStream {
       id = this.#nextId++;
     }
     const state = new StreamWatcher(this, id, request);
-    state.permission = this.#trackPermission();
     state.resumeRevision = request.startRevision || this.#member.store.revision;
     const { revision } = this.#member.store;
     if (request.startRevision > 0 && request.startRevision <= revision) state.historyEnd = revision;
@@ -459,13 +474,13 @@ class WatchStream {
     });
   }
 
-  #cancel(id: bigint): void {
+  #cancel(id: bigint, cancelReason = ""): void {
     const state = this.#watchers.get(id);
     if (state === undefined) return;
     if (state.watcher !== null) this.#member.store.watchHub.cancel(state.watcher);
     this.#watchers.delete(id);
     this.#account.releaseWatchers?.(1);
-    this.respond({ watchId: id, canceled: true });
+    this.respond({ watchId: id, canceled: true, cancelReason });
   }
 
   /** Sends one progress response for the whole stream, but only if every watcher is synced. */
@@ -503,8 +518,8 @@ class StreamWatcher implements WatchSink {
    * use until the client cancels the watch.
    */
   watcher: Watcher | null = null;
-  /** Null if the permission is checked only when the watcher is created. */
-  permission: WatchPermission | null = null;
+  /** The last auth revision at which the watcher was permitted, or ACCESS_LOST. */
+  permittedAuthRevision = 0;
   readonly wantsProgress: boolean;
   /** True if no event has been delivered since the last progress tick. */
   isIdle = true;
@@ -531,7 +546,7 @@ class StreamWatcher implements WatchSink {
 
   deliver(watcher: Watcher, batch: WatchBatch): boolean {
     const stream = this.#stream;
-    if (this.permission !== null && !stream.permits(watcher, this.permission)) return false;
+    if (!stream.permits(this.#id, this, watcher)) return false;
     if (stream.isBlocked || !stream.hasCapacity(batch.events.length)) return false;
     if (this.historyEnd > 0) {
       // The first batch that reaches past the history may still start in it.

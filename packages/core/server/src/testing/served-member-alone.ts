@@ -153,7 +153,7 @@ export class ServedMemberAlone implements ServedMember {
     let tokens = 0;
     this.services = createServices(this, {
       timers: options.timers ?? idleTimers,
-      rechecksWatches: options.rechecksWatches ?? false,
+      rechecksWatches: options.rechecksWatches ?? true,
       electionTimeoutMs: 1000,
       progressNotifyIntervalMs: 1000,
       jitter: () => 0,

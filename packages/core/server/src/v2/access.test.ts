@@ -35,3 +35,37 @@ for (const hasV2Auth of [false, true]) {
     assert.equal(isAdmitted({ ...admin, trustsCertificates: false }), false);
   });
 }
+
+test("an open watch is allowed only while its password and its permission are unchanged", async () => {
+  const state = { password: "hash", read: ["/a*"], exists: true, hashesCount: 0 };
+  const accounts = {
+    isEnabled: true,
+    user: () => (state.exists ? { password: state.password, roles: ["app"] } : null),
+    role: () => ({ role: "app", permissions: { read: state.read } }),
+  };
+  const verifyBasic = async () => ++state.hashesCount > 0;
+  const options = {
+    accounts,
+    member: { store: { auth: { isEnabled: false } } },
+    passwords: { verifyBasic },
+  } as unknown as AccessOptions;
+  const access = new Access(options);
+  const exchange = {
+    header: (name: string) => (name === "authorization" ? `Basic ${btoa("app:pw")}` : undefined),
+    onGone: () => {},
+  } as unknown as HttpExchange;
+  const wish = { key: "/a", isWrite: false, isRecursive: true };
+  assert.equal(await new Promise((resolve) => access.checkKey(exchange, wish, resolve)), true);
+  for (const change of [{ password: "other" }, { read: [] }, { exists: false }]) {
+    const before = { ...state };
+    assert.equal(access.stillAllows(exchange, wish), true);
+    Object.assign(state, change);
+    assert.equal(access.stillAllows(exchange, wish), false);
+    assert.equal(
+      new Access({ ...options, rechecksWatches: false }).stillAllows(exchange, wish),
+      true,
+    );
+    Object.assign(state, before);
+  }
+  assert.equal(state.hashesCount, 1);
+});

@@ -55,6 +55,8 @@ export interface AccessOptions {
    * keys.
    */
   readonly isV2Explicit?: boolean;
+  /** --auth-recheck-watches. Default: true. */
+  readonly rechecksWatches?: boolean;
   /** Whether the request came to a port on which Go etcd serves only probes and metrics. */
   readonly isProbeOnly?: (exchange: HttpExchange) => boolean;
 }
@@ -65,7 +67,9 @@ export interface AccessOptions {
  */
 export class Access {
   readonly #options: AccessOptions;
-  readonly #verified = new WeakMap<HttpExchange, string>();
+  readonly #verified = new WeakMap<HttpExchange, { user: string; hash: string }>();
+  /** While true, a password is correct only if the request has been verified with the same hash. */
+  #isRechecking = false;
   /** The requests that failed `checkPassword`. They do not wait for a second hash. */
   readonly #rejected = new WeakSet<HttpExchange>();
 
@@ -78,7 +82,7 @@ export class Access {
    * returns the identity from the client certificate.
    */
   principalOf(exchange: HttpExchange): Principal {
-    const user = this.#verified.get(exchange);
+    const user = this.#verified.get(exchange)?.user;
     if (user !== undefined) return { user, auth: "basic" };
     return certificatePrincipal(exchange.tlsCommonName);
   }
@@ -128,6 +132,21 @@ export class Access {
         decided(guest !== null && allows(guest, { ...wish, isRecursive: false }));
       }
     });
+  }
+
+  /** Whether an open watch would still pass `checkEntry` and `checkKey`. Hashes no password. */
+  stillAllows(exchange: HttpExchange, wish: KeyWish): boolean {
+    if (this.#options.rechecksWatches === false) return true;
+    let isAllowed = false;
+    this.#isRechecking = true;
+    try {
+      this.checkEntry(exchange, (denial) => {
+        if (denial === null) this.checkKey(exchange, wish, (result) => (isAllowed = result));
+      });
+    } finally {
+      this.#isRechecking = false;
+    }
+    return isAllowed;
   }
 
   /**
@@ -200,12 +219,16 @@ export class Access {
     hash: string,
     decided: (isRight: boolean) => void,
   ): void {
+    if (this.#isRechecking) {
+      decided(this.#verified.get(exchange)?.hash === hash);
+      return;
+    }
     const { passwords } = this.#options;
     const call = new HttpPasswordCall(exchange);
     passwords.verifyBasic(password, hash, call).then(
       (isRight) => {
         if (isRight === null) return;
-        if (isRight) this.#verified.set(exchange, user);
+        if (isRight) this.#verified.set(exchange, { user, hash });
         decided(isRight);
       },
       (error: RequestError) => respondKeyError(exchange, error),

@@ -18,7 +18,7 @@ import {
 import type { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
-import type { Access } from "./access.ts";
+import type { Access, KeyWish } from "./access.ts";
 import { ExchangeOrigin } from "./exchange-origin.ts";
 import { Form, FormError } from "./form.ts";
 import type { KeyAdmission, KeyOperation } from "./key-admission.ts";
@@ -111,14 +111,14 @@ export class KeysApi {
         this.#guarded(exchange, () => {
           if (!isAllowed) throw new KeyRequestError("unauthorized", "Insufficient credentials");
           this.#options.admit(exchange, operationOf(request), () =>
-            this.#guarded(exchange, () => this.#carryOut(exchange, request)),
+            this.#guarded(exchange, () => this.#carryOut(exchange, request, wish)),
           );
         }),
       );
     });
   }
 
-  #carryOut(exchange: HttpExchange, request: KeyRequest): void {
+  #carryOut(exchange: HttpExchange, request: KeyRequest, wish: KeyWish): void {
     const { member, writes } = this.#options;
     if (request.change !== null) {
       writes.propose(request.change, new ExchangeOrigin(exchange), (error, outcome) => {
@@ -133,7 +133,7 @@ export class KeysApi {
           this.#read(exchange, request);
         }),
       );
-    } else if (request.isWatch && !request.isQuorum) this.#watch(exchange, request);
+    } else if (request.isWatch && !request.isQuorum) this.#watch(exchange, request, wish);
     else this.#read(exchange, request);
   }
 
@@ -157,7 +157,7 @@ export class KeysApi {
     if (!isLong) this.#respond(exchange, store.keyspace.get(request.path, request), request);
   }
 
-  #watch(exchange: HttpExchange, request: KeyRequest): void {
+  #watch(exchange: HttpExchange, request: KeyRequest, wish: KeyWish): void {
     const { heap, redirects, store } = this.#options.member;
     // Clients try another member after a server error.
     if (redirects.isLost) throw new RequestError("NoLeader");
@@ -170,6 +170,7 @@ export class KeysApi {
       isStream: request.isStream,
       render: (event) => this.#deliveredTexts(event),
       queue: this.#deliveries,
+      isAllowed: () => this.#options.access.stillAllows(exchange, wish),
       ended: () => forget(),
     });
     const unregister = redirects.whenLost(() => watch.end());

@@ -49,6 +49,8 @@ export interface V2ApiOptions {
   readonly trustsCertificates: boolean;
   /** --enable-v2=true was set explicitly. */
   readonly isV2Explicit: boolean;
+  /** --auth-recheck-watches. Default: true. */
+  readonly rechecksWatches?: boolean;
   readonly isProbeOnly: (exchange: HttpExchange) => boolean;
 }
 

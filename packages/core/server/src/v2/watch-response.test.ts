@@ -34,6 +34,7 @@ test("a long event is rendered incrementally and fully written before the next e
     isStream: true,
     queue,
     ended: () => {},
+    isAllowed: () => true,
     render: (event) => (event === long ? rendering() : ["short"]),
   });
   const keyspace = { watch: () => () => {} } as unknown as Keyspace;
@@ -73,8 +74,31 @@ test("an interrupted HTTP/1.0 watch is completed only if its client has read its
       isStream: true,
       queue: new WorkQueue<Delivery>(new Scheduler(new ManualLoop(), 0), "events", () => false),
       ended: () => {},
+      isAllowed: () => true,
       render: () => [],
     }).end();
   }
   assert.deepEqual(log, ["end", "destroy"]);
+});
+
+test("a watch that is no longer allowed is closed instead of receiving its next event", () => {
+  const loop = new ManualLoop();
+  const log: string[] = [];
+  const exchange = {
+    header: () => undefined,
+    write: (text: string) => log.push(text) > 0,
+    destroy: () => log.push("destroy"),
+  } as Partial<HttpExchange> as HttpExchange;
+  const watch = new WatchResponse(exchange, {
+    path: "/1/a",
+    isRecursive: false,
+    isStream: true,
+    queue: new WorkQueue<Delivery>(new Scheduler(loop, 0), "events", (deliver) => deliver()),
+    isAllowed: () => log.length === 0,
+    ended: () => {},
+    render: () => ["event"],
+  });
+  for (let i = 0; i < 3; i++) watch.deliver({} as KeyspaceEvent);
+  while (!loop.isIdle) loop.iterate();
+  assert.deepEqual(log, ["event", "destroy"]);
 });

@@ -22,6 +22,8 @@ export interface WatchResponseOptions {
    * The delivery queue. All watchers share it, because one change can notify ten thousand watchers.
    */
   readonly queue: WorkQueue<Delivery>;
+  /** Whether the client may still read the path. Called before each event. */
+  readonly isAllowed: () => boolean;
   readonly ended: () => void;
 }
 
@@ -74,9 +76,11 @@ export class WatchResponse implements KeyspaceWatch {
       return;
     }
     this.#queuedCount++;
-    const { queue, render } = this.#options;
+    const { queue, render, isAllowed } = this.#options;
     let rendering: ReturnType<typeof render> | undefined;
     queue.push(() => {
+      // The client's retry is rejected with the reason, unless it has valid credentials by then.
+      if (rendering === undefined && !this.#isDone && !isAllowed()) this.end();
       rendering ??= this.#isDone ? [] : render(event);
       const step =
         "next" in rendering ? rendering.next() : { done: true as const, value: rendering };

@@ -313,6 +313,24 @@ test("tokens are invalidated by disabling auth, changing the password, deleting 
   assert.equal(alive(token), false);
 });
 
+test("a password's revision survives a reload, and is the store's auth revision after a restart", () => {
+  const h = new AuthHarness();
+  h.addUser("u");
+  const added = h.store.auth.revision;
+  h.addUser("v");
+  h.do({ authUserChangePassword: { name: "v", hashedPassword: hashed("n") } });
+  h.addRole("r", []);
+  const revisions = () => ["u", "v", "missing"].map((name) => h.store.auth.passwordRevision(name));
+  assert.deepEqual(revisions(), [added, added + 2, added + 3]);
+  const leader = new AuthHarness();
+  for (const name of ["u", "v", "w", "x", "y"]) leader.addUser(name);
+  const { revision } = leader.store.auth;
+  h.store.reload(leader.backend);
+  assert.deepEqual(revisions(), [added, revision, revision]);
+  leader.reopen();
+  assert.equal(leader.store.auth.passwordRevision("u"), revision);
+});
+
 test("auth survives a restart and is replaced by reload()", () => {
   const h = new AuthHarness();
   h.addRole("r", [[READ, "a", "c"]]);

@@ -176,6 +176,7 @@ export class AuthRequests {
       options: { noPassword },
     });
     records.advanceRevision();
+    records.markPasswordSet(request.name);
     return EMPTY_BYTES;
   }
 
@@ -199,6 +200,7 @@ export class AuthRequests {
     const password = user.options?.noPassword === true ? EMPTY_BYTES : this.#passwordOf(request);
     this.#records.putUser({ ...user, password });
     this.#records.advanceRevision();
+    this.#records.markPasswordSet(request.name);
     this.#parts.tokens.dropUser(request.name);
     return EMPTY_BYTES;
   }

@@ -53,7 +53,7 @@ export class Auth implements AuthLayer {
    */
   reload(backend: Backend): void {
     const { revision } = this;
-    const parts = this.#restore(backend);
+    const parts = this.#restore(backend, this.#records);
     this.#records = parts.records;
     this.#checks = parts.checks;
     this.#requests = parts.requests;
@@ -61,10 +61,10 @@ export class Auth implements AuthLayer {
     this.onReload();
   }
 
-  #restore(backend: Backend) {
+  #restore(backend: Backend, previous?: AuthRecords) {
     const { leases, passwordHasher, clusterVersion } = this.#options;
     const { tokens } = this;
-    const records = new AuthRecords(backend);
+    const records = new AuthRecords(backend, previous);
     const checks = new PermissionChecks(records, leases);
     const requests = new AuthRequests({ records, checks, tokens, passwordHasher, clusterVersion });
     return { records, checks, requests };
@@ -84,6 +84,15 @@ export class Auth implements AuthLayer {
   /** Returns the stored user record, which must not be modified. */
   user(name: string): authpb.User | undefined {
     return this.#records.user(name);
+  }
+
+  /**
+   * A login from before this auth revision may have used another password. If the password was set
+   * before the store was loaded, this is the revision at that time. For a user that does not exist,
+   * it is the current revision. Members can disagree on it, so it must not affect `apply`.
+   */
+  passwordRevision(name: string): number {
+    return this.#records.passwordRevision(name);
   }
 
   /** Returns the user names in byte order. */

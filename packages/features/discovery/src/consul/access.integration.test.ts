@@ -95,6 +95,22 @@ test("a blocking query that started without a token does not hide services after
   assert.equal((await ok("GET health/service/db")).json.length, 3);
 });
 
+test("a blocking query is denied if its user gets a new password while it waits", async (t) => {
+  const { blocked, ok, send, url } = await startWithAuth(t);
+  const waiting = [];
+  for (const path of ["kv/app/a", "health/service/db"]) {
+    const { index } = await ok(`GET ${path}`, alice);
+    waiting.push(send(`GET ${path}?index=${index}`, alice));
+  }
+  await blocked(2);
+  const root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
+  t.after(() => root.close());
+  await root.raw.auth.userChangePassword({ name: "alice", password: "new" });
+  await root.put("consul/app/a", "2");
+  await root.put("services/db/3", '{"address":"10.0.0.3:1"}');
+  for (const { status } of await Promise.all(waiting)) assert.equal(status, 403);
+});
+
 test("writes need the caller's permission", async (t) => {
   const { ok, register, send } = await startWithAuth(t);
   await register({ Name: "web" }, alice);

@@ -108,7 +108,10 @@ export class ChangeFeed {
     const calls = this.#calls;
     const { after, intervals, memory, previous = false } = this.#options;
     const user = (await accessOf(calls))?.user;
-    if (user !== undefined) this.#asUser = calls.detached({ user });
+    if (user !== undefined) {
+      const passwordRevision = calls.host.replica.passwordRevision(user);
+      this.#asUser = calls.detached(calls.caller.identity ?? { user, passwordRevision });
+    }
     await this.#checkPermission();
     const identity = intervals.length > 1 ? "system" : undefined;
     const stream = calls.open(watchMethod.path, {
@@ -174,7 +177,7 @@ export class ChangeFeed {
     return items;
   }
 
-  /** Unlike a gRPC watch, a feed fails when its permission is revoked. @throws Problem */
+  /** @throws Problem if the permission has been revoked, or the password has changed. */
   async #checkPermission(): Promise<void> {
     const { authRevision, isAuthEnabled } = this.#calls.host.replica;
     if (!isAuthEnabled || authRevision === this.#checkedAuthRevision) return;
