@@ -12,12 +12,15 @@ import { type StreamedDatabase, streamDatabase } from "./disk/database-stream.ts
 import { defragment } from "./disk/defragmentation.ts";
 import type { Disk } from "./disk/disk.ts";
 import type { FileJobs } from "./disk/file-jobs.ts";
+import type { PacedHashes } from "./history/paced-hashes.ts";
 
 export interface Maintenance {
   /** Whether a write of this cost fits the quota. If not, proposes the NOSPACE alarm. */
   admitWrite(costBytes: number): boolean;
   /** Returns the job that computes the hash for a peer's corruption check. */
   hashKvForPeer(revision: number): Generator<void, StoredHash>;
+  /** Computes the hash for a peer's comparison of histories. See `PacedHashes.hash`. */
+  pacedHash(revision: number, signal?: AbortSignal): Promise<StoredHash>;
   /**
    * Opens the store as a stream in bbolt format, which the caller must close. Aborting the signal or
    * stopping the member closes the stream.
@@ -45,6 +48,7 @@ export interface Maintenance {
 export interface StateMaintenanceOptions {
   readonly disk: Disk;
   readonly files: FileJobs;
+  readonly pacedHashes: PacedHashes;
   readonly background: BackgroundTasks;
   readonly duties: ClusterDuties;
   readonly environment: MemberEnvironment;
@@ -69,6 +73,10 @@ export class StateMaintenance implements Maintenance {
     const { disk, environment } = this.#options;
     const { clock, metrics } = environment;
     return timedJob(disk.store.hashKvForPeer(revision), metrics.hashRevDuration, clock);
+  }
+
+  pacedHash(revision: number, signal?: AbortSignal): Promise<StoredHash> {
+    return this.#options.pacedHashes.hash(revision, signal);
   }
 
   async exportDatabase(unwanted?: AbortSignal, withV2 = false): Promise<StreamedDatabase> {

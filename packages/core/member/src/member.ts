@@ -127,7 +127,8 @@ export class Member {
       ...options,
       published: () => {
         clearRollback(disk.directory, environment);
-        published();
+        if (options.settings.comparesHistories === false) published();
+        else this.#parts.historyMonitor.start(published);
       },
       removed: (error) => {
         ended(error);
@@ -168,8 +169,9 @@ export class Member {
   }
 
   /**
-   * Starts the loop. Resolves when the member has published itself and can serve clients. If an
-   * error stops the member before then, rejects with that error.
+   * Starts the loop. Resolves when the member has published itself, has compared its history with
+   * its peers', and can serve clients. If an error stops the member before then, rejects with that
+   * error.
    */
   start(): Promise<void> {
     const {
@@ -193,6 +195,7 @@ export class Member {
     loop.run(() => {});
     leadership.start((nowMs) => this.#eventHandler.ticked(nowMs));
     duties.start();
+    this.#parts.compactionHashCheck.start();
     leaseExpiry.start();
     keyspaceExpiry.start();
     background.start();
@@ -200,11 +203,11 @@ export class Member {
   }
 
   /**
-   * Runs the initial corruption check against the other members. Call before `start`. Resolves with
-   * the reason why this member must not serve clients, or with null if it may.
+   * Call before `start`, and before peers are served. Rejects with DivergedHistory if this member
+   * has stopped because its keys differed from a quorum's, and they may still differ.
    */
-  checkBeforeServing(): Promise<string | null> {
-    return this.#parts.duties.checkBeforeServing();
+  checkBeforeJoining(): Promise<void> {
+    return this.#parts.historyMonitor.checkBeforeJoining();
   }
 
   /**

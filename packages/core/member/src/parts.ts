@@ -8,6 +8,7 @@ import { StateMaintenance } from "./maintenance.ts";
 import { createContext, type MemberDependencies } from "./wiring/context.ts";
 import { createDuties } from "./wiring/duties.ts";
 import { ForwardReference } from "./wiring/forward-reference.ts";
+import { createHistory, type HistoryParts } from "./wiring/history.ts";
 import { createLog } from "./wiring/log.ts";
 import { createPeers } from "./wiring/peers.ts";
 import { createRequests } from "./wiring/requests.ts";
@@ -19,14 +20,21 @@ export function createParts(dependencies: MemberDependencies) {
   // Raft reads old entries from the WAL catch-up, which depends on Raft's progress.
   const archive = new ForwardReference<LogArchive>();
   const log = createLog(context, { entriesFor: (...args) => archive.target.entriesFor(...args) });
-  const peers = createPeers(context, log);
+  // The comparison of histories needs the peers, whose connections and snapshots it observes.
+  const history = new ForwardReference<HistoryParts>();
+  const peers = createPeers(context, log, {
+    peerConnected: () => history.target.historyMonitor.peerConnected(),
+    snapshotArriving: (senderId) => history.target.storeKeeper.arriving(senderId),
+  });
   archive.resolve(peers.walCatchUp);
   const requests = createRequests(context, log, peers);
   const duties = createDuties(context, log, peers, requests);
+  history.resolve(createHistory(context, log, peers, requests, duties.duties.alarms));
   const maintenance = new StateMaintenance({
     ...context,
     ...duties,
     files: log.files,
+    pacedHashes: history.target.pacedHashes,
     relief: {
       ...context,
       reads: requests.reads,
@@ -35,5 +43,5 @@ export function createParts(dependencies: MemberDependencies) {
       resign: () => peers.leadership.resign(),
     },
   });
-  return { ...context, ...log, ...peers, ...requests, ...duties, maintenance };
+  return { ...context, ...log, ...peers, ...requests, ...duties, ...history.target, maintenance };
 }

@@ -46,6 +46,10 @@ export function peerServices(
         };
         signal?.addEventListener("abort", abort, { once: true });
       }),
+    pacedHashKv: async (revision, signal) => ({
+      ...(await member.maintenance.pacedHash(revision, signal)),
+      revision: store.revision,
+    }),
     promote: async (id, token) => {
       await checkPromotion(token);
       return await member.promote(id, () => Promise.resolve(token));

@@ -238,6 +238,7 @@ export class RaftEventHandler implements EffectLoopEvents {
   replacingStore(): void {
     this.#metrics.snapshotApplyInProgress.set(1);
     this.#parts.largeReads.replacingStore();
+    this.#parts.pacedHashes.stop();
     this.#parts.jobs.abortAll(new RequestError("Stopped"));
   }
 
@@ -245,6 +246,7 @@ export class RaftEventHandler implements EffectLoopEvents {
     const { duties, jobs, links, background } = this.#parts;
     this.#metrics.snapshotApplyInProgress.set(0);
     // Abort jobs that started while the store was waiting to be replaced.
+    this.#parts.pacedHashes.stop();
     jobs.abortAll(new RequestError("Stopped"));
     this.#parts.largeReads.storeReplaced();
     background.storeReplaced(snapshot);

@@ -5,6 +5,7 @@ export { HttpPeerRequests } from "./requests/http-peer-requests.ts";
 export { MAX_RENEWAL_BATCH } from "./requests/limits.ts";
 export { PeerRequestHandler } from "./requests/peer-request-handler.ts";
 export {
+  type HashLimits,
   type MaintenanceResult,
   type PeerHash,
   PeerLease,

@@ -102,7 +102,7 @@ export interface PeerRequests {
     options: RequestLimits & { readonly token?: string },
   ): Promise<readonly etcdserverpb.Member[]>;
   /** Rejects with RequestError Compacted, FutureRev or ClusterIDMismatch. */
-  hashKv(urls: readonly string[], revision: number, options: RequestLimits): Promise<PeerHash>;
+  hashKv(urls: readonly string[], revision: number, options: HashLimits): Promise<PeerHash>;
   /**
    * Returns the new TTL in seconds. Rejects with RequestError LeaseNotFound, which is permanent, or
    * with NotPrimaryLessor or TimeoutWaitAppliedIndex, which are retryable.
@@ -155,6 +155,11 @@ export interface RequestLimits {
   readonly timeoutMs: number;
 }
 
+export interface HashLimits extends RequestLimits {
+  /** Whether a Kvorum member should compute the hash slowly, so that its clients are not delayed. */
+  readonly isPaced?: boolean;
+}
+
 /** The other member was unreachable or returned no usable response. */
 export class PeerRequestError extends Error {
   override readonly name = "PeerRequestError";
@@ -179,6 +184,8 @@ export interface PeerServices {
   promote(id: bigint, token: string): Promise<readonly etcdserverpb.Member[]>;
   /** Computes the hash. The signal is aborted once no caller is waiting for the result. */
   hashKv(revision: number, signal?: AbortSignal): Promise<PeerHash>;
+  /** Like `hashKv`, for a request with `isPaced`. */
+  pacedHashKv(revision: number, signal?: AbortSignal): Promise<PeerHash>;
   renewLease(id: bigint): Promise<number>;
   renewLeases(batch: RenewalBatch): Promise<readonly number[]>;
   timeToLive(request: { readonly id: bigint; readonly keys: boolean }): Promise<PeerLease>;

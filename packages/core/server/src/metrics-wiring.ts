@@ -5,6 +5,7 @@
 
 import type { GrpcRoutes, Http2Server } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
+import { keptStorePaths } from "@kvorum/storage";
 import { memberIdText } from "@kvorum/store";
 import type { MetricsRegistry } from "@kvorum/telemetry";
 import { parseInitialCluster } from "./config/initial-cluster.ts";
@@ -69,6 +70,8 @@ export function wireMetrics(sources: MetricSources): void {
     () => disk.fileSystem.freeBytes?.(disk.directory.snapDirectory) ?? Number.POSITIVE_INFINITY,
   );
 
+  const { diverged } = keptStorePaths(disk.directory.path);
+  metrics.divergedStore.readFrom(() => (disk.fileSystem.status(diverged) === null ? 0 : 1));
   metrics.isolated.readFrom(() => (member.replica.isolation.state === "connected" ? 0 : 1));
   metrics.hasLeader.readFrom(() => (member.hasLeader ? 1 : 0));
   metrics.isLeader.readFrom(() => (member.isLeader ? 1 : 0));

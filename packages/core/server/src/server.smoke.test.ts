@@ -169,34 +169,6 @@ test("errors use etcd's status codes and messages", async (t) => {
   }
 });
 
-test("a member whose data differs from its peers' fails to restart with its bootstrap flags", async (t) => {
-  const dataDir = temporaryDirectory(t);
-  const first = await running(t, dataDir);
-  const revision = await put(first.channel, "a", "1");
-  // A fake learner that serves only hash requests, so it does not affect the quorum.
-  let hash = 1;
-  const peer = createServer((request, response) => {
-    const isAsked = request.url === "/members/hashkv";
-    response.writeHead(isAsked ? 200 : 404, { "Content-Type": "application/json" });
-    response.end(JSON.stringify({ header: { revision }, hash, compact_revision: -1 }));
-  });
-  await new Promise<void>((bound) => peer.listen(0, "127.0.0.1", bound));
-  t.after(() => {
-    peer.close();
-    peer.closeAllConnections();
-  });
-  const url = `http://127.0.0.1:${(peer.address() as AddressInfo).port}`;
-  const request = etcdserverpb.encodeMemberAddRequest({ peerURLs: [url], isLearner: true });
-  await first.channel.unary("/etcdserverpb.Cluster/MemberAdd", request, {});
-  const hashKv = "/etcdserverpb.Maintenance/HashKV";
-  const own = await first.channel.unary(hashKv, etcdserverpb.encodeHashKVRequest({}), {});
-  await first.stop();
-  const flags = ["--initial-cluster-state=new", "--feature-gates=InitialCorruptCheck=true"];
-  await assert.rejects(running(t, dataDir, flags), /found data inconsistency with peers$/);
-  hash = etcdserverpb.decodeHashKVResponse(own).hash;
-  await running(t, dataDir, flags);
-});
-
 test("a port in use is detected before discovery starts", async (t) => {
   const taken = createServer();
   await new Promise<void>((resolve) => taken.listen(0, "127.0.0.1", resolve));

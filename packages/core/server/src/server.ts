@@ -177,7 +177,6 @@ async function start(
       rootPassword,
       names,
       bootstrap,
-      isRestart,
     });
   } catch (error) {
     await Promise.all(listeners.all.map((listener) => listener.close()));
@@ -261,11 +260,6 @@ interface Foundation {
   readonly rootPassword: string | null;
   /** Null if the WAL provides the member's identity. */
   readonly bootstrap: Bootstrap | null;
-  /**
-   * Whether a WAL already existed. If so, `bootstrap` is used only if a crash left the WAL without
-   * entries.
-   */
-  readonly isRestart: boolean;
 }
 
 /** What the steps of `serve` share. */
@@ -308,11 +302,13 @@ async function serve(
     const { routes, sharing } = api;
     if (config.enableV2) addV2Api(startup, member, api.passwords);
     const { http2, edges } = createServers(startup, opened, api);
+    await member.replica.checkBeforeJoining();
     // Serve peers first, because the cluster may need this member to form a quorum before clients
     // can be served.
     routePeers(logger, listeners, edges);
     await prepareStore(startup, member);
     await joinCluster(startup, member);
+    await checkExtensions(extensions, logger);
     await sharing?.start();
     if (rootPassword !== null) {
       await enableAuthAtBootstrap(member, rootPassword, { routes, logger, timers: ports.timers });
@@ -538,18 +534,8 @@ function createServers(
   return { http2, edges };
 }
 
-/** Verifies, defragments and locks the store, if the flags say so. @throws StartRefused, logged */
-async function prepareStore(
-  { config, logger, isRestart }: Startup,
-  member: GrpcMember,
-): Promise<void> {
-  if (config.featureGates.InitialCorruptCheck && isRestart) {
-    const difference = await member.checkBeforeServing();
-    if (difference !== null) {
-      logger.fatal("checkInitialHashKV failed", { error: difference });
-      throw new StartRefused(difference);
-    }
-  }
+/** Defragments and locks the store, if the flags say so. @throws StartRefused, logged */
+async function prepareStore({ config, logger }: Startup, member: GrpcMember): Promise<void> {
   const thresholdMegabytes = config.bootstrapDefragThresholdMegabytes;
   await defragmentAtBootstrap(member, { thresholdMegabytes, logger });
   if (config.memoryMlock) lockStore(member, logger);
@@ -588,6 +574,14 @@ async function startExtensions(
     logger.fatal("failed to start extension", { error: message });
     throw new StartRefused(message);
   }
+}
+
+/** @throws StartRefused, logged */
+async function checkExtensions(runtime: ExtensionRuntime, logger: Logger): Promise<void> {
+  const reason = await runtime.checkBeforeServing();
+  if (reason === null) return;
+  logger.fatal("failed to start etcd", { error: reason });
+  throw new StartRefused(reason);
 }
 
 function failureReport(): { failure: Promise<unknown>; report: (error: unknown) => void } {

@@ -50,6 +50,8 @@ export interface FileSystem {
   makeDirectory(path: string): void;
   /** Renames `from` to `to`. If `to` is an existing file, it is replaced. */
   rename(paths: { from: string; to: string }): void;
+  /** Creates a hard link at `to`, which must not exist. Absent if files cannot have two names. */
+  link?(paths: { from: string; to: string }): void;
   /** Removes a file. Succeeds if it does not exist. */
   remove(path: string): void;
   /** Removes a directory recursively. Succeeds if it does not exist. */

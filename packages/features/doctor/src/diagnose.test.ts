@@ -201,6 +201,7 @@ const cases: readonly (readonly [expected: string, change: Change])[] = [
   ["critical The backup archive of m1 is damaged", { after: { backupLagSeconds: 0, backupDamaged: 1 } }],
   ["warning The backup of m1 has no full snapshot", { after: { backupLagSeconds: 0, backupFullSeconds: 0 } }],
   ["warning The backup of m1 has no recent full snapshot", { after: { backupLagSeconds: 0, backupOverdueSeconds: 4000 } }],
+  ["critical m1 had other keys than the cluster", { after: readMetrics("kvorum_diverged_store 1").values }],
   ["critical A feature of m1 has stopped", { after: readMetrics('kvorum_extension_stopped{extension="limits"} 1').values }],
   ["warning The backups have not been verified recently", { after: { backupLagSeconds: 1, backupVerifiedSeconds: 1 } }],
 ];

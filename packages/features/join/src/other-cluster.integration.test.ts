@@ -3,26 +3,18 @@ import { test } from "node:test";
 import { until } from "@kvorum/base/testing";
 import { kvorumServer, MemberProcess } from "@kvorum/testkit";
 
-test("a member with the data of another cluster logs that it ignores --join, and keeps running", async () => {
+test("a member exits if --join names another cluster, but not if it cannot check that", async () => {
   const command = kvorumServer()!;
   await using cluster = await MemberProcess.start({ command });
   await using stray = await MemberProcess.start({ command });
-  const restart = async (flags: readonly string[], message: string) => {
-    await stray.stop();
-    stray.flags = flags;
-    await stray.start();
-    await until(() => stray.output.includes(message));
-    assert.ok((await fetch(`${stray.clientUrl}/health`)).ok);
-  };
+  await stray.stop();
   const join = `--join=${stray.clientUrl},${cluster.clientUrl}`;
-  await restart([join], "--join is ignored");
-  const errors = stray.output.split("\n").filter((line) => line.includes("--join is ignored"));
-  assert.deepEqual(
-    errors.map((line) => JSON.parse(line)).map(({ level, url }) => [level, url]),
-    [["error", cluster.clientUrl]],
-  );
-  assert.match(errors[0]!, /move its data aside/);
+  stray.flags = [join];
+  await assert.rejects(stray.start());
+  assert.match(stray.output, /"fatal".*belongs to another cluster.*move its data aside/);
 
-  const retired = ["--join-user=root", `--join-password-file=${stray.dataDirectory}/missing`];
-  await restart([join, ...retired], "could not check the cluster at a --join URL");
+  stray.flags = [join, "--join-user=root", `--join-password-file=${stray.dataDirectory}/missing`];
+  await stray.start();
+  await until(() => stray.output.includes("could not check the cluster at a --join URL"));
+  assert.ok((await fetch(`${stray.clientUrl}/health`)).ok);
 });

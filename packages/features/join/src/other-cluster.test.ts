@@ -1,13 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { ClusterApi } from "./cluster-api.ts";
-import { reportOtherCluster } from "./other-cluster.ts";
+import { checkOtherCluster } from "./other-cluster.ts";
 
-test("a stray member in a shared --join list causes no error on the bootstrap member", async (t) => {
+test("another cluster at a --join URL stops only a member that never had a peer and is not the bootstrap member", async (t) => {
   t.mock.method(ClusterApi.prototype, "status", async () => ({ header: { clusterId: 2n } }));
-  const errorsOf = async (name: string) => {
+  const check = async (name: string, hasRemovedMembers = false) => {
     const error = t.mock.fn();
-    await reportOtherCluster({
+    const reason = await checkOtherCluster({
       config: { name },
       flags: {
         join: [{ text: "http://127.0.0.1:1" }],
@@ -18,11 +19,13 @@ test("a stray member in a shared --join list causes no error on the bootstrap me
         "join-user": "",
       },
       log: { error, info: assert.fail },
-      replica: { clusterId: 1n, members: () => [{}] },
+      replica: { clusterId: 1n, members: () => [{}], hasRemovedMembers },
       stopping: new AbortController().signal,
     } as never);
-    return error.mock.callCount();
+    await setImmediate();
+    return { exits: reason !== null, errors: error.mock.callCount() };
   };
-  assert.equal(await errorsOf("first"), 0);
-  assert.equal(await errorsOf("second"), 1);
+  assert.deepEqual(await check("first"), { exits: false, errors: 0 });
+  assert.deepEqual(await check("second"), { exits: true, errors: 1 });
+  assert.deepEqual(await check("second", true), { exits: false, errors: 1 });
 });

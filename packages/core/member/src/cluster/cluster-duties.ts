@@ -1,14 +1,12 @@
 /**
  * A member's cluster-level background tasks: publishing its attributes, tracking the cluster
- * version, checking for corruption, and raising alarms. The leader also decides the cluster
- * version. All changes go through the Raft log. See docs/spec/apply.md 3, 6.4 and 7.
+ * version, and raising alarms. The leader also decides the cluster
+ * version. All changes go through the Raft log. See docs/spec/apply.md 3 and 7.
  */
 
 import { membershippb } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
-import { timedJob } from "@kvorum/telemetry";
-import type { SlicedJobs } from "../background/sliced-jobs.ts";
-import type { Leading, Reading } from "../common/interfaces.ts";
+import type { Leading } from "../common/interfaces.ts";
 import type { MemberEnvironment, MemberSettings } from "../common/member-options.ts";
 import type { Disk } from "../disk/disk.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
@@ -16,7 +14,6 @@ import type { Proposer } from "../log/proposer.ts";
 import type { PeerReleases } from "../peers/peer-releases.ts";
 import { AlarmProposals } from "./alarm-proposals.ts";
 import { ClusterVersion } from "./cluster-version.ts";
-import { CorruptionMonitor, checkBeforeServing, type HashPorts } from "./corruption-monitor.ts";
 import { encodeSetter } from "./membership-format.ts";
 import { Publication } from "./publication.ts";
 import { VersionMonitor } from "./version-monitor.ts";
@@ -24,20 +21,15 @@ import { VersionMonitor } from "./version-monitor.ts";
 export interface ClusterDutiesOptions {
   readonly disk: Disk;
   readonly settings: MemberSettings;
-  readonly environment: Pick<
-    MemberEnvironment,
-    "metrics" | "clock" | "timers" | "logger" | "peerRequests"
-  >;
+  readonly environment: Pick<MemberEnvironment, "clock" | "timers" | "logger">;
   readonly proposer: Proposer;
-  readonly jobs: SlicedJobs;
   readonly requestTimeoutMs: number;
   readonly loop: Pick<EffectLoop, "leaderId">;
   readonly leadership: Leading;
   readonly releases: PeerReleases;
-  readonly reads: Reading;
   /** Called after a write to the backend's current batch. */
   readonly written: () => void;
-  /** Called once the member's attributes are published and it may serve clients. */
+  /** Called once the member's attributes are published. */
   readonly published: () => void;
   readonly failed: (error: unknown) => void;
 }
@@ -48,13 +40,11 @@ export class ClusterDuties {
   readonly version: ClusterVersion;
 
   readonly #versions: VersionMonitor;
-  readonly #corruption: CorruptionMonitor;
-  readonly #hashPorts: HashPorts;
 
   constructor(options: ClusterDutiesOptions) {
     const { disk, settings, proposer, requestTimeoutMs, leadership, loop, failed } = options;
     const isLeader = (): boolean => leadership.isLeader;
-    const { clock, timers, logger, peerRequests: requests } = options.environment;
+    const { clock, timers, logger } = options.environment;
     const { memberId: id, clusterId, store } = disk;
     const { members } = store;
     const { releases } = options;
@@ -118,43 +108,14 @@ export class ClusterDuties {
       releases,
       propose: (request, settled) => proposer.proposeQuietly(RequestField.ALARM, request, settled),
     });
-    this.#hashPorts = {
-      ownId: id,
-      requests,
-      log: logger,
-      timeoutMs: requestTimeoutMs,
-      members: () => members.list,
-      hashNow: () =>
-        new Promise((resolve, reject) => {
-          const { hashRevDuration } = options.environment.metrics;
-          options.jobs.run(timedJob(store.hashKv(0), hashRevDuration, clock), resolve, reject);
-        }),
-    };
-    this.#corruption = new CorruptionMonitor(
-      {
-        ...this.#hashPorts,
-        timers,
-        failed,
-        isLeader,
-        linearizableRead: () =>
-          new Promise((resolve, reject) => {
-            options.reads.afterReadIndex((error) => (error === null ? resolve() : reject(error)));
-          }),
-        storedHashes: () => store.compactionHashes,
-        raiseAlarm: (memberId) => this.alarms.raiseCorrupt(memberId),
-      },
-      { periodicMs: settings.corruptCheckMs, compactHashMs: settings.compactHashCheckMs },
-    );
   }
 
   start(): void {
     this.publication.start();
     this.#versions.start();
-    this.#corruption.start();
   }
 
   stop(): void {
-    this.#corruption.stop();
     this.publication.stop();
     this.#versions.stop();
   }
@@ -162,13 +123,5 @@ export class ClusterDuties {
   /** Call when the first entry of this leader's term has been applied. */
   leading(): void {
     this.#versions.leading();
-  }
-
-  /**
-   * Runs the initial corruption check against the other members; call before `start`. Resolves with
-   * the reason this member must not serve, or null.
-   */
-  checkBeforeServing(): Promise<string | null> {
-    return checkBeforeServing(this.#hashPorts);
   }
 }

@@ -38,7 +38,7 @@ export interface PublicationOptions {
    * the local log.
    */
   readonly proposeAsLeader: (setter: MembershipSetter, form: SetterForm) => boolean;
-  /** Called once the member's attributes are published and it may serve clients. */
+  /** Called once the member's attributes are published. */
   readonly published: () => void;
   readonly failed: (error: unknown) => void;
 }
@@ -58,8 +58,8 @@ export class Publication {
   }
 
   /**
-   * Call once the peers have been added to the transport. A leader may be known earlier, during the
-   * initial corruption check, but adding it as a peer discards the messages in flight to it.
+   * Call once the peers have been added to the transport. A leader may be known earlier, but
+   * adding it as a peer discards the messages in flight to it.
    */
   start(): void {
     this.#state = "due";

@@ -74,7 +74,11 @@ export interface MemberSettings {
    * rejected because of overload.
    */
   readonly priorityRequests?: boolean;
-  /** Interval between the leader's periodic corruption checks; 0 disables them. */
+  /** Feature gate InitialCorruptCheck: a startup waits longer for the comparison of histories. */
+  readonly initialCorruptCheck?: boolean;
+  /** False disables the comparison of histories; for the simulator. */
+  readonly comparesHistories?: boolean;
+  /** If not 0, the interval at which the leader checks its peers' histories and raises CORRUPT. */
   readonly corruptCheckMs: number;
   /** Interval between compact hash checks; 0 disables them. */
   readonly compactHashCheckMs: number;

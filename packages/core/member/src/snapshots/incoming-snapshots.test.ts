@@ -39,6 +39,7 @@ function receiver(site: SnapshotFixture, takes: boolean) {
     failed: (error) => log.push(`failed: ${error}`),
   });
   const incoming = new IncomingSnapshots({
+    snapshotArriving: () => async (install) => install(),
     disk: site.disk,
     files,
     engine: site.engine,

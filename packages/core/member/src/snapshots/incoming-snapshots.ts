@@ -23,6 +23,9 @@ import type { FileJobs } from "../disk/file-jobs.ts";
 import { loadIndex } from "../disk/long-steps.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
 
+/** Protects the current store, and calls `install`. Both return whether Raft accepted the snapshot. */
+export type GuardedInstall = (install: () => boolean) => Promise<boolean>;
+
 export interface IncomingSnapshotsOptions {
   readonly disk: Disk;
   readonly files: FileJobs;
@@ -33,6 +36,7 @@ export interface IncomingSnapshotsOptions {
   readonly timers: Timers;
   readonly hashSeed: number;
   readonly metrics: Pick<MemberMetrics, "snapDbFsyncDuration" | "snapDbSaveDuration">;
+  readonly snapshotArriving: (senderId: bigint) => GuardedInstall;
 }
 
 interface Arriving {
@@ -42,6 +46,7 @@ interface Arriving {
   readonly path: string;
   /** The v2 tree from the message; null if the database contains that data. */
   readonly tree: SnapshotTree | null;
+  readonly guardedInstall: GuardedInstall;
 }
 
 /** An incoming database is synced each time this many bytes have been written. */
@@ -88,6 +93,7 @@ export class IncomingSnapshots {
           ? disk.snapshotFiles.databasePath(index)
           : disk.snapshotFiles.copyPath(index),
       tree: treeOf(message.snapshot!),
+      guardedInstall: this.#options.snapshotArriving(message.from),
     };
     const path = join(disk.directory.snapDirectory, `tmp-receive-${++this.#arrivalsCount}`);
     const file = disk.fileSystem.open(path, "create");
@@ -198,7 +204,10 @@ export class IncomingSnapshots {
           `the database is at index ${built.appliedIndex}, but its message is at ${index}`,
         );
       }
-      isTaken = loop.takeSnapshot(message, { index, built, keyIndex, isCopy, tree });
+      const arrived = { index, built, keyIndex, isCopy, tree };
+      isTaken = await arriving.guardedInstall(
+        () => !this.#hasStopped && loop.takeSnapshot(message, arrived),
+      );
     } finally {
       if (!isTaken) {
         built?.discard();

@@ -12,7 +12,7 @@ export interface MemberDependencies {
   readonly disk: Disk;
   readonly environment: MemberEnvironment;
   readonly failure: Failure;
-  /** Called once the member's attributes are published and it may serve clients. */
+  /** Called once the member's attributes are published. */
   readonly published: () => void;
   readonly removed: (error: MemberRemoved) => void;
 }

@@ -12,7 +12,7 @@ import type { RequestParts } from "./requests.ts";
 
 export function createDuties(
   context: MemberContext,
-  { checkpoints, jobs, loop }: LogParts,
+  { checkpoints, loop }: LogParts,
   { leadership, releases, recentLog, walCatchUp }: PeerParts,
   { appliedLog, leaseCheckpoints, proposer, reads }: RequestParts,
 ) {
@@ -29,7 +29,7 @@ export function createDuties(
   const isUrgent = settings.priorityRequests ?? false;
   return {
     background,
-    duties: stops.tasks.use(new ClusterDuties({ ...shared, jobs, written })),
+    duties: stops.tasks.use(new ClusterDuties({ ...shared, written })),
     leaseExpiry: stops.tasks.use(
       new LeaseExpiry({ ...shared, checkpoints: leaseCheckpoints, isUrgent }),
     ),

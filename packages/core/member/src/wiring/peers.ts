@@ -14,7 +14,10 @@ import { PeerLinks } from "../peers/peer-links.ts";
 import { createPeerReceiver } from "../peers/peer-receiver.ts";
 import { PeerReleases } from "../peers/peer-releases.ts";
 import { StoreBacklog } from "../peers/store-backlog.ts";
-import { IncomingSnapshots } from "../snapshots/incoming-snapshots.ts";
+import {
+  IncomingSnapshots,
+  type IncomingSnapshotsOptions,
+} from "../snapshots/incoming-snapshots.ts";
 import { OutgoingSnapshots } from "../snapshots/outgoing-snapshots.ts";
 import { RecentLog } from "../snapshots/recent-log.ts";
 import { WalCatchUp } from "../snapshots/wal-catch-up.ts";
@@ -24,7 +27,11 @@ import type { LogParts } from "./log.ts";
 
 export type PeerParts = ReturnType<typeof createPeers>;
 
-export function createPeers(context: MemberContext, log: LogParts) {
+interface PeerObservers extends Pick<IncomingSnapshotsOptions, "snapshotArriving"> {
+  readonly peerConnected: () => void;
+}
+
+export function createPeers(context: MemberContext, log: LogParts, observers: PeerObservers) {
   const { id: localId, clock, disk, environment, stops, store } = context;
   const { loop, node, readIndexes } = log;
   const { members } = store;
@@ -36,7 +43,7 @@ export function createPeers(context: MemberContext, log: LogParts) {
     leadership: Leadership;
   }>();
 
-  const { incoming, outgoing } = createSnapshotTransfers(context, log);
+  const { incoming, outgoing } = createSnapshotTransfers(context, log, observers);
   const selfRemoval = stops.tasks.use(new SelfRemoval(context));
   const appends = new AppendStatistics(clock);
   const notices = new CommitNotices({ ...context, send: (due) => later.target.links.sendNow(due) });
@@ -59,7 +66,10 @@ export function createPeers(context: MemberContext, log: LogParts) {
     backlog,
     deferredReads,
     selfRemoval,
-    peerConnected: (peerId) => void later.target.releases.connected(peerId),
+    peerConnected: (peerId) => {
+      later.target.releases.connected(peerId);
+      observers.peerConnected();
+    },
     peerDown: (peerId) => later.target.failover.peerDown(peerId),
   });
   const identity = { memberId: localId, clusterId: disk.clusterId };
@@ -129,11 +139,22 @@ export function createPeers(context: MemberContext, log: LogParts) {
   };
 }
 
-function createSnapshotTransfers(context: MemberContext, log: LogParts) {
+function createSnapshotTransfers(
+  context: MemberContext,
+  log: LogParts,
+  { snapshotArriving }: PeerObservers,
+) {
   const { clock, metrics, stops } = context;
   const { engine, hashSeed } = context.environment;
   const { checkpoints, files, loop, node } = log;
-  const incoming = new IncomingSnapshots({ ...context, files, loop, engine, hashSeed });
+  const incoming = new IncomingSnapshots({
+    ...context,
+    files,
+    loop,
+    engine,
+    hashSeed,
+    snapshotArriving,
+  });
   const outgoing = new OutgoingSnapshots({
     ...context,
     files,

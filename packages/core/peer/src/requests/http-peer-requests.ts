@@ -10,6 +10,7 @@ import { bytesToUtf8, EMPTY_BYTES, type Timers, utf8ToBytes } from "@kvorum/base
 import type { CachingResolver, HttpResponse } from "@kvorum/net";
 import { DecodeError, etcdserverpb, leasepb, RequestError } from "@kvorum/proto";
 import {
+  type HashLimits,
   type MaintenanceResult,
   type PeerHash,
   type PeerLease,
@@ -117,11 +118,15 @@ export class HttpPeerRequests implements PeerRequests {
     }
   }
 
-  hashKv(urls: readonly string[], revision: number, limits: RequestLimits): Promise<PeerHash> {
+  hashKv(urls: readonly string[], revision: number, limits: HashLimits): Promise<PeerHash> {
     const request: PeerRequest = {
       method: "GET",
       path: "/members/hashkv",
-      headers: { "Content-Type": "application/json", ...this.#clusterHeader() },
+      headers: {
+        "Content-Type": "application/json",
+        ...this.#clusterHeader(),
+        ...(limits.isPaced === true ? { "X-Kvorum-Paced": "1" } : {}),
+      },
       body: utf8ToBytes(revision === 0 ? "{}" : `{"revision":${revision}}`),
       isIdempotent: true,
     };

@@ -226,7 +226,8 @@ export class PeerRequestHandler {
       }
       const caller = new AbortController();
       response.once("close", () => caller.abort());
-      this.#settle(exchange, this.#options.services.hashKv(revision, caller.signal), {
+      const method = request.headers["x-kvorum-paced"] === "1" ? "pacedHashKv" : "hashKv";
+      this.#settle(exchange, this.#options.services[method](revision, caller.signal), {
         respond: (hash) => {
           const fields = [
             `"header":${hash.revision === 0 ? "{}" : `{"revision":${hash.revision}}`}`,

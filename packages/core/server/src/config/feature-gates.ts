@@ -26,7 +26,7 @@ export const featureGates = {
   InitialCorruptCheck: {
     stage: "ALPHA",
     enabled: false,
-    help: "At a restart, compare this member's hash with its peers' before serving clients, and exit if they differ.",
+    help: "At startup, wait for the comparison of this member's keys with its peers' for up to the request timeout, instead of 1.5 s.",
   },
   LeaseCheckpoint: {
     stage: "ALPHA",

@@ -198,7 +198,7 @@ const table = {
   "distributed-tracing-instance-id": of("Monitoring and tracing", "text", "", "Service instance ID in traces."),
   "distributed-tracing-sampling-rate": of("Monitoring and tracing", "int", 0, "Number of requests to trace per million."),
 
-  "corrupt-check-time": of("Features and tuning", "duration", 0, "Interval between cluster corruption checks; 0 disables them."),
+  "corrupt-check-time": of("Features and tuning", "duration", 0, "Interval at which the leader compares the members' keys, and raises CORRUPT for one that differs. With 0, each member only checks itself, hourly."),
   "compact-hash-check-time": of("Features and tuning", "duration", MINUTE_MS, "Interval between compaction hash checks."),
   "compaction-batch-limit": of("Features and tuning", "int", 0, "Maximum number of revisions in a compaction batch; 0 means 1000."),
   "compaction-sleep-interval": of("Features and tuning", "duration", 0, "Delay between compaction batches; 0 means 10ms."),

@@ -89,6 +89,7 @@ export class ExtensionRuntime {
   readonly #options: ExtensionRuntimeOptions;
   readonly #chain = new InterceptorChain();
   readonly #supervisors: Supervisor[] = [];
+  readonly #startupChecks: (() => Promise<string | null>)[] = [];
   /** Registrations that are deferred until the member is open. */
   readonly #onAttach: Registration[] = [];
   readonly #stopping = new AbortController();
@@ -116,11 +117,19 @@ export class ExtensionRuntime {
       if (!extension.isEnabled(settings)) continue;
       try {
         const module = await extension.load();
-        await module.start(this.#createHost(extension.name, settings));
+        const host = this.#createHost(extension.name, settings);
+        await module.start(host);
+        this.#startupChecks.push(async () => (await module.checkBeforeServing?.(host)) ?? null);
       } catch (cause) {
         throw new Error(`${extension.name}: ${messageOf(cause)}`, { cause });
       }
     }
+  }
+
+  /** Resolves with the reason why an extension prevents this member from serving, or with null. */
+  async checkBeforeServing(): Promise<string | null> {
+    const reasons = await Promise.all(this.#startupChecks.map((check) => check()));
+    return reasons.find((reason) => reason !== null) ?? null;
   }
 
   /** The hooks through which the member reports proposals. Empty if there is no interceptor. */

@@ -53,6 +53,11 @@ export interface ExtensionModule<Flags extends FlagTable = FlagTable> {
    */
   start(host: ExtensionHost<Flags>): void | Promise<void>;
   /**
+   * Runs when `host.replica` is available, just before the member serves clients. Resolves with the
+   * reason why the member must exit instead, or with null.
+   */
+  checkBeforeServing?(host: ExtensionHost<Flags>): Promise<string | null>;
+  /**
    * Determines the cluster of a member that has no data, in place of `--initial-cluster`. Runs
    * before the ports are bound; an exception prevents startup.
    */

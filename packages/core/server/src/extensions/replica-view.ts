@@ -256,6 +256,11 @@ export class ReplicaView {
     }
   }
 
+  /** Whether a member has ever been removed from the cluster. */
+  get hasRemovedMembers(): boolean {
+    return this.#member.store.members.removedIds.length > 0;
+  }
+
   status(): MemberStatus {
     return this.#member.status();
   }

@@ -157,9 +157,6 @@ export class GrpcMember implements ServedMember {
   fail(error: unknown): void {
     this.replica.fail(error);
   }
-  checkBeforeServing(): Promise<string | null> {
-    return this.replica.checkBeforeServing();
-  }
 
   // Writes and reads -------------------------------------------------------------------------
 

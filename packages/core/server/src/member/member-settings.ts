@@ -7,6 +7,7 @@ import type { MemberSettings } from "./grpc-member.ts";
 
 /** The settings that only the simulator overrides. */
 type SimulatorSetting =
+  | "comparesHistories"
   | "largeStoreBytes"
   | "readSizes"
   | "jobSliceMs"
@@ -29,6 +30,7 @@ export function toMemberSettings(
     preVote: config.preVote,
     redirectWhenIsolated: config.redirectWhenIsolated,
     fastFailover: config.fastFailover,
+    initialCorruptCheck: config.featureGates.InitialCorruptCheck,
     corruptCheckMs: config.corruptCheckTimeMs,
     compactHashCheckMs: config.featureGates.CompactHashCheck ? config.compactHashCheckTimeMs : 0,
     leaseCheckpoints: config.featureGates.LeaseCheckpoint,

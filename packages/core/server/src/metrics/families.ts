@@ -167,6 +167,8 @@ export const families = {
   isolated: gauge("kvorum_isolated", "1 while this member is cut off from the leader or is far behind it."),
   redirectedCalls: counter("kvorum_redirected_calls_total", "Calls that this member sent to other members while it was isolated.", "kind"),
 
+  divergedStore: gauge("kvorum_diverged_store", "1 if this member has kept a replaced store whose keys differed from the leader's."),
+
   extensionStopped: gauge("kvorum_extension_stopped", "1 if a failed assertion has stopped an extension.", "extension"),
   extensionFailures: counter("kvorum_extension_failures_total", "Errors thrown by the tasks, routes and interceptors of an extension.", "extension"),
 

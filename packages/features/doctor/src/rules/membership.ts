@@ -332,6 +332,19 @@ export const consistency: Rule = {
         ],
       });
     }
+    for (const { name, after } of evidence.members) {
+      if (after?.["hasDivergedStore"] !== 1) continue;
+      report.find({
+        severity: "critical",
+        summary: `${name} had other keys than the cluster`,
+        evidence:
+          "It kept its former store as member/diverged-store.mdb when a snapshot replaced it.",
+        cause: "Only some members were restored, or a majority lost its data and started empty.",
+        advice:
+          "That file may be the only copy of those keys. Restore the cluster from it like a snapshot, or delete it if you do not need them.",
+        commands: ["etcdutl snapshot status DATA_DIR/member/diverged-store.mdb"],
+      });
+    }
     const comparable = groupBy(
       evidence.members,
       ({ hash, clusterId }) => hash && `${clusterId} ${hash.revision} ${hash.compactRevision}`,

@@ -244,7 +244,6 @@ export class SimulatedCluster {
       progressNotifyIntervalMs: this.#options.progressNotifyIntervalMs,
       hasSignedTokens: this.#options.hasSignedTokens ?? false,
       variant: this.#options.variant ?? {},
-      isRestart: member.incarnationsCount > 1,
       log: log === null ? null : (line) => log(member.name, line),
       failed: (error) => this.#failed(member, life.current!, error),
       removed: () => this.#left(member, life.current!),

@@ -36,8 +36,6 @@ import { checkRedirectedWrites } from "./redirected-writes.ts";
 
 /** Variations that are not among a member's settings. By default, there are none. */
 export interface MemberVariant {
-  /** Whether a restarted member compares its hash with its peers before it serves. */
-  readonly checksBeforeServing?: boolean;
   /** Whether followers forward lease renewals one by one, as they do to a Go leader. */
   readonly forwardsSingleRenewals?: boolean;
   /** The memory that the large reads of a member share. */
@@ -58,7 +56,6 @@ export interface IncarnationOptions {
   readonly progressNotifyIntervalMs: number;
   readonly hasSignedTokens: boolean;
   readonly variant: MemberVariant;
-  readonly isRestart: boolean;
   /** Receives each line of the member's log. */
   readonly log: ((line: string) => void) | null;
   /** Called on a fatal member error. In production, the process would exit after such an error. */
@@ -212,12 +209,6 @@ export class MemberIncarnation implements ServingIncarnation {
     // This makes the member reachable by its peers.
     host.station = station;
     this.options.opened(this);
-    if (variant.checksBeforeServing === true && this.options.isRestart) {
-      const difference = await member.checkBeforeServing();
-      process.assertAlive();
-      if (difference !== null) throw new Error(difference);
-      if (this.#isStopping) return;
-    }
     await member.start();
     process.assertAlive();
     this.isPublished = true;

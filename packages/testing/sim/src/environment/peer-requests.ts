@@ -1,6 +1,7 @@
 /** Non-Raft requests between members, over the simulated network. */
 
 import {
+  type HashLimits,
   type PeerHash,
   type PeerLease,
   type PeerMembership,
@@ -81,8 +82,9 @@ export class SimulatedPeerRequests implements PeerRequests {
     return this.#request(urls, limits, (services) => services.promote(id, limits.token ?? ""));
   }
 
-  hashKv(urls: readonly string[], revision: number, limits: RequestLimits): Promise<PeerHash> {
-    return this.#request(urls, limits, (services) => services.hashKv(revision));
+  hashKv(urls: readonly string[], revision: number, limits: HashLimits): Promise<PeerHash> {
+    const method = limits.isPaced === true ? "pacedHashKv" : "hashKv";
+    return this.#request(urls, limits, (services) => services[method](revision));
   }
 
   renewLease(urls: readonly string[], id: bigint, limits: RequestLimits): Promise<number> {

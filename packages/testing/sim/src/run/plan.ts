@@ -152,6 +152,7 @@ export function makePlan(seed: number, durationMs = 6000): Plan {
     compactionSleepIntervalMs: random.pick([1, 10]),
     autoCompaction: random.chance(1, 6) ? { mode: "revision", keepRevisions: 50 } : null,
     corruptCheckMs: random.chance(1, 4) ? 1000 : 0,
+    comparesHistories: false,
     compactHashCheckMs: random.chance(1, 4) ? 700 : 0,
     downgradeCheckMs: 5000,
     maxWalFiles: random.pick([0, 2, 5]),

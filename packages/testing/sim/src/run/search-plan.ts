@@ -33,7 +33,6 @@ export function makeSearchPlan(seed: number, durationMs: number): Plan {
     contendersCount: plan.auth === null && random.chance(1, 3) ? 3 : 0,
     hasManyWatches: random.chance(1, 16),
     variant: {
-      checksBeforeServing: random.chance(1, 4),
       forwardsSingleRenewals: random.chance(1, 5),
       ...(random.chance(1, 2) ? { readsBudgetBytes: random.pick([100, 1000]) } : {}),
       ...(random.chance(1, 2) ? { fragmentBytes: random.pick([100, 300]) } : {}),
@@ -90,6 +89,7 @@ function drawSettings(random: SeededRandom): Partial<Plan["settings"]> {
       ? { autoCompaction: { mode: "periodic", windowMs: random.pick([300, 1000]) } }
       : {}),
     ...(random.chance(1, 10) ? { quotaBackendBytes: random.pick([5000, 10_000, 20_000]) } : {}),
+    comparesHistories: true,
     leaseCheckpoints: random.chance(1, 2),
     leaseCheckpointsPersist: random.chance(1, 2),
     priorityRequests: random.chance(1, 2),

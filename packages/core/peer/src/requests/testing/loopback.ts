@@ -24,6 +24,7 @@ export function services(expected: Partial<PeerServices>): PeerServices {
     isDowngradeEnabled: unexpected("isDowngradeEnabled"),
     promote: unexpected("promote"),
     hashKv: unexpected("hashKv"),
+    pacedHashKv: unexpected("pacedHashKv"),
     renewLease: unexpected("renewLease"),
     renewLeases: unexpected("renewLeases"),
     timeToLive: unexpected("timeToLive"),

@@ -5,7 +5,7 @@ import type { PeerHash } from "@kvorum/peer";
 import { RequestError } from "@kvorum/proto";
 import type { StoredHash } from "@kvorum/store";
 import { FakePeerRequests, recordLog } from "../testing/fakes.ts";
-import { CorruptionMonitor, checkBeforeServing } from "./corruption-monitor.ts";
+import { CompactionHashCheck } from "./compaction-hash-check.ts";
 
 const OWN = 0xan;
 
@@ -14,10 +14,8 @@ const OWN = 0xan;
  * `others`, keyed by member ID.
  */
 interface Cluster {
-  own: StoredHash[];
   stored: StoredHash[];
   isLeader: boolean;
-  read: () => Promise<void>;
 }
 
 const hashed = (hash: number, hashRevision = 5, compactRevision = 2): StoredHash => ({
@@ -38,10 +36,8 @@ function cluster(
   state: Partial<Cluster> = {},
 ) {
   const full: Cluster = {
-    own: [hashed(1)],
     stored: [],
     isLeader: true,
-    read: async () => {},
     ...state,
   };
   const requests = new FakePeerRequests();
@@ -55,122 +51,42 @@ function cluster(
   const ports = {
     ownId: OWN,
     members: () => ids.map((id) => ({ id, peerUrls: [`http://${id}`] })),
-    hashNow: async () => (full.own.length > 1 ? full.own.shift()! : full.own[0]!),
     requests,
     timeoutMs: 7000,
     log,
     timers: time,
     isLeader: () => full.isLeader,
-    linearizableRead: () => full.read(),
     storedHashes: () => full.stored,
     raiseAlarm: (id: bigint) => void alarms.push(id),
     failed: (error: unknown) => void failures.push(error),
   };
-  const options = { periodicMs: 10_000, compactHashMs: 60_000 };
-  const monitor = new CorruptionMonitor(ports, options);
+  const monitor = new CompactionHashCheck(ports, 60_000);
   return { ports, requests, lines, time, alarms, failures, monitor, state: full };
 }
+
+test("the check runs periodically, and only on the leader", async () => {
+  for (const isLeader of [false, true]) {
+    const { monitor, time, alarms } = cluster(
+      { 1: () => told(2) },
+      { isLeader, stored: [hashed(1)] },
+    );
+    monitor.start();
+    await time.advanceSettled(120_000);
+    assert.deepEqual(alarms, isLeader ? [0n, 0n] : []);
+    monitor.stop();
+    assert.equal(time.waitingCount, 0);
+  }
+});
+
+test("a disabled check starts no timer", () => {
+  const { ports, time } = cluster({});
+  new CompactionHashCheck(ports, 0).start();
+  assert.equal(time.waitingCount, 0);
+});
 
 const failWith = (code: "FutureRev" | "Compacted" | "ClusterIDMismatch") => (): PeerHash => {
   throw new RequestError(code);
 };
-
-test("checkBeforeServing() passes when all members agree at the local revision", async () => {
-  const { ports, requests, lines } = cluster({ 1: () => told(1), 2: () => told(1) });
-  assert.equal(await checkBeforeServing(ports), null);
-  assert.deepEqual(requests.requested, ["hashKv(5) http://1", "hashKv(5) http://2"]);
-  assert.equal(lines.at(-1), "info: initial corruption checking passed; no corruption");
-});
-
-test("checkBeforeServing() prevents startup if a peer's hash differs at the same compact revision", async () => {
-  const { ports } = cluster({ 1: () => told(1), 2: () => told(9) });
-  assert.equal(await checkBeforeServing(ports), "a found data inconsistency with peers");
-});
-
-test("checkBeforeServing() only logs inconclusive results", async () => {
-  const { ports, lines } = cluster({
-    1: () => told(9, { compactRevision: 3 }),
-    2: failWith("FutureRev"),
-    3: failWith("Compacted"),
-    4: failWith("ClusterIDMismatch"),
-  });
-  ports.requests.responses.delete("http://1");
-  assert.equal(await checkBeforeServing(ports), null);
-  assert.deepEqual(
-    lines.filter((line) => line.startsWith("warn") && !line.includes("hash kv request")),
-    [
-      "warn: cannot fetch hash from slow remote peer",
-      "warn: cannot fetch hash from remote peer; local member is behind",
-      "warn: cluster ID mismatch",
-    ],
-  );
-  ports.requests.responses.set("http://1", { hashKv: () => told(9, { compactRevision: 3 }) });
-  assert.equal(await checkBeforeServing(ports), null);
-  assert.ok(lines.includes("warn: found different compact revision values from remote peer"));
-});
-
-test("checkPeriodically() accepts members that agree or are behind", async () => {
-  const { monitor, alarms, lines } = cluster(
-    {
-      1: () => told(1),
-      2: () => told(7, { compactRevision: 1, revision: 4 }),
-      3: failWith("FutureRev"),
-    },
-    { own: [hashed(1), hashed(3, 6, 4)] },
-  );
-  await monitor.checkPeriodically();
-  assert.deepEqual(alarms, []);
-  assert.equal(lines.at(-1), "info: finished peer corruption check");
-});
-
-test("checkPeriodically() raises one alarm, for the first mismatch", async () => {
-  const rows: readonly (readonly [StoredHash[], PeerHash, bigint])[] = [
-    [[hashed(1), hashed(2)], told(9), OWN],
-    [[hashed(1)], told(1, { revision: 6 }), 1n],
-    [[hashed(1)], told(1, { compactRevision: 3 }), 1n],
-    [[hashed(1)], told(2), 1n],
-  ];
-  for (const [own, response, accused] of rows) {
-    const { monitor, alarms } = cluster({ 1: () => response, 2: () => told(8) }, { own });
-    await monitor.checkPeriodically();
-    assert.deepEqual(alarms, [accused]);
-  }
-});
-
-test("checkPeriodically() reads the second hash only after the linearizable read", async () => {
-  const { monitor, alarms, state } = cluster({ 1: () => told(1, { revision: 8 }) });
-  state.own = [hashed(1), hashed(1, 5)];
-  state.read = async () => {
-    state.own = [hashed(4, 9)];
-  };
-  await monitor.checkPeriodically();
-  assert.deepEqual(alarms, []);
-});
-
-test("CorruptionMonitor checks periodically, and only on the leader", async () => {
-  const { monitor, time, requests, state, lines, failures } = cluster({ 1: () => told(1) });
-  monitor.start();
-  state.isLeader = false;
-  await time.advanceSettled(30_000);
-  assert.deepEqual(requests.requested, []);
-  state.isLeader = true;
-  await time.advanceSettled(10_000);
-  assert.equal(requests.requested.length, 1);
-  state.read = () => Promise.reject(new RequestError("LeaderChanged"));
-  await time.advanceSettled(10_000);
-  assert.ok(lines.includes("warn: failed to check hash KV: etcdserver: leader changed"));
-  state.read = () => Promise.reject(new TypeError("bug"));
-  await time.advanceSettled(10_000);
-  assert.equal(failures.length, 1);
-  monitor.stop();
-  assert.equal(time.waitingCount, 0);
-});
-
-test("CorruptionMonitor starts no timer for a disabled check", () => {
-  const { ports, time } = cluster({});
-  new CorruptionMonitor(ports, { periodicMs: 0, compactHashMs: 0 }).start();
-  assert.equal(time.waitingCount, 0);
-});
 
 test("checkCompactHashes() stops at the newest hash on which the whole cluster agrees", async () => {
   const { monitor, requests, alarms, state, lines } = cluster(
@@ -231,17 +147,11 @@ test("checkCompactHashes() raises an alarm with member ID 0 if there is no major
   assert.deepEqual(silent.alarms, [0n]);
 });
 
-test("CorruptionMonitor raises no alarm after it is stopped", async () => {
+test("CompactionHashCheck raises no alarm after it is stopped", async () => {
   const { monitor, alarms } = cluster({ 1: () => told(2) }, { stored: [hashed(1, 9)] });
-  const checks = [monitor.checkPeriodically(), monitor.checkCompactHashes()];
+  const checks = monitor.checkCompactHashes();
   monitor.stop();
-  await Promise.all(checks);
-  assert.deepEqual(alarms, []);
-});
-
-test("checkPeriodically() accepts a matching member at exactly the leader's revision", async () => {
-  const { monitor, alarms } = cluster({ 1: () => told(1) });
-  await monitor.checkPeriodically();
+  await checks;
   assert.deepEqual(alarms, []);
 });
 

@@ -1,0 +1,64 @@
+/** Creates the components that compare this member's history with its peers'. */
+
+import { DivergenceMark } from "@kvorum/storage";
+import type { AlarmProposals } from "../cluster/alarm-proposals.ts";
+import { CompactionHashCheck } from "../history/compaction-hash-check.ts";
+import { HistoryMonitor, STARTUP_WAIT_MS } from "../history/history-monitor.ts";
+import { PacedHashes } from "../history/paced-hashes.ts";
+import { StoreKeeper } from "../history/store-keeper.ts";
+import type { MemberContext } from "./context.ts";
+import type { LogParts } from "./log.ts";
+import type { PeerParts } from "./peers.ts";
+import type { RequestParts } from "./requests.ts";
+
+export type HistoryParts = ReturnType<typeof createHistory>;
+
+export function createHistory(
+  context: MemberContext,
+  { jobs }: LogParts,
+  { leadership, releases }: PeerParts,
+  { reads }: RequestParts,
+  alarms: AlarmProposals,
+) {
+  const { disk, environment, id, logger, requestTimeoutMs, settings, stops, store } = context;
+  const shared = {
+    ...context,
+    requests: environment.peerRequests,
+    members: () => store.members.list,
+    isLeader: () => leadership.isLeader,
+    raiseAlarm: (memberId: bigint) => alarms.raiseCorrupt(memberId),
+  };
+  const pacedHashes = stops.tasks.use(new PacedHashes({ ...context, jobs }));
+  const mark = new DivergenceMark(disk.fileSystem, disk.directory.path);
+  if (mark.exists && settings.forceNewCluster) mark.remove();
+  const monitor = stops.tasks.use(
+    new HistoryMonitor({
+      ...shared,
+      mark,
+      startupWaitMs: settings.initialCorruptCheck === true ? requestTimeoutMs : STARTUP_WAIT_MS,
+      corruptCheckMs: settings.corruptCheckMs,
+      isGo: (peerId) => releases.isGo(peerId),
+      hash: (revision) => pacedHashes.hash(revision),
+      catchUp: () =>
+        new Promise((resolve, reject) => {
+          reads.afterReadIndex((error) => (error === null ? resolve() : reject(error)));
+        }),
+    }),
+  );
+  const compactionHashCheck = new CompactionHashCheck(
+    {
+      ...shared,
+      ownId: id,
+      log: logger,
+      timeoutMs: requestTimeoutMs,
+      storedHashes: () => store.compactionHashes,
+    },
+    settings.compactHashCheckMs,
+  );
+  return {
+    pacedHashes,
+    historyMonitor: monitor,
+    storeKeeper: new StoreKeeper({ ...context, monitor }),
+    compactionHashCheck: stops.tasks.use(compactionHashCheck),
+  };
+}
