@@ -5,7 +5,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { freePorts, until } from "@kvorum/base/testing";
+import { unreferencedTimers } from "@kvorum/http2";
+import { openDatabaseFile } from "@kvorum/offline";
 import type { etcdserverpb } from "@kvorum/proto";
+import { dataLayout, NodeFileSystem } from "@kvorum/storage";
+import { hasRestoreMark } from "@kvorum/store";
 import { type ClusterMember, type ServerCommand, withCluster } from "@kvorum/testkit";
 import { DataOwner, go, kvorum, skipWithoutBoth } from "./testing/data-owner.ts";
 
@@ -38,6 +42,11 @@ test(
       await owner.restartAs(kvorum!);
       const members = before.members.filter(({ ID }) => ID === member.id);
       assert.deepEqual(await owner.state(), { ...before, members });
+      await member.kill();
+      const ports = { fileSystem: new NodeFileSystem(), timers: unreferencedTimers };
+      const database = openDatabaseFile(dataLayout(member.dataDirectory).lmdbFile, ports);
+      assert.equal(hasRestoreMark(database.view), true);
+      await database.close();
     }),
 );
 
