@@ -6,7 +6,7 @@ import { type StreamCall, unreferencedTimers } from "@kvorum/http2";
 import { isExportFile } from "@kvorum/member";
 import { etcdserverpb, GrpcStatus, int64Size, RequestError, Writer } from "@kvorum/proto";
 import { StorageError } from "@kvorum/storage";
-import { Accounts } from "../v2/accounts.ts";
+import { ACCOUNTS_ROOT } from "@kvorum/store";
 import type { ServedMember } from "./served-member.ts";
 import { failStream } from "./unary.ts";
 
@@ -64,7 +64,7 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
     });
   // Without v3 authentication, any client may request a snapshot, which must not bypass v2's.
   const { auth, keyspace } = member.store;
-  const omitsV2Data = !auth.isEnabled && new Accounts(keyspace).isEnabled;
+  const omitsV2Data = !auth.isEnabled && keyspace.valueOf(`${ACCOUNTS_ROOT}/enabled`) === "true";
   const database = await member.exportDatabase(canceled.signal, !omitsV2Data);
   try {
     const { sizeBytes } = database;
