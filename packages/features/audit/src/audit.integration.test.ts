@@ -146,6 +146,20 @@ test("a transaction lists the branch that ran, or both if it failed", async (t) 
   );
 });
 
+test("a write whose response is sent in parts is logged with its branch and its deleted keys", async (t) => {
+  const { etcd, records } = await startAuditedMember(t);
+  for (let i = 0; i < 6; i++) await etcd.put(`k${i}`, "v".repeat(1 << 20));
+  await records();
+  const range = { key: "k", rangeEnd: "l" };
+  const { responses } = await etcd.raw.kv.txn({
+    success: [{ requestDeleteRange: { ...range, prevKv: true } }, { requestRange: range }],
+  });
+  assert.equal(responses[0]!.responseDeleteRange!.prevKvs.length, 6);
+  const [record] = await records();
+  const counts = (record!["ops"] as { count?: number }[]).map(({ count }) => count);
+  assert.deepEqual([record!["succeeded"], counts], [true, [6, undefined]]);
+});
+
 test("each watch is logged when it is created or denied", async (t) => {
   const { etcd, url, records } = await startAuditedMember(t);
   await enableAuth(etcd);
