@@ -28,6 +28,33 @@ test("etcdctl runs a command under a lock, and doctor examines the member", asyn
   assert.deepEqual(withoutMetrics, process.platform === "linux" ? [] : ["memory", "features"]);
 });
 
+test("etcdctl lock kills its command and that command's children if the lock is lost", async (t) => {
+  const { endpoint } = await startMember(t);
+  // The job holds a connection, which closes when its process exits.
+  const server = createServer().listen(0, "127.0.0.1");
+  t.after(() => server.close());
+  await once(server, "listening");
+  const directory = newDirectory();
+  const job = `require("node:net").connect(${server.address().port}, "127.0.0.1").write(process.argv[2]);`;
+  writeFileSync(`${directory}/job.cjs`, job);
+  const [script, text] = IS_WINDOWS
+    ? ["job.cmd", `@"${process.execPath}" "%~dp0job.cjs" %*\r\n`]
+    : ["job", `#!/bin/sh\n"${process.execPath}" "\${0%/*}/job.cjs" "$@"\nexit\n`];
+  writeFileSync(`${directory}/${script}`, text, { mode: 0o755 });
+  const command = [`${directory}/job`, "a&b c"];
+  const lock = background(t, "etcdctl", endpoint, "lock", "--ttl=60", "name", "--", ...command);
+  const [socket] = await Promise.race([
+    once(server, "connection"),
+    lock.exited.then(() => assert.fail(lock.output)),
+  ]);
+  const killed = new Promise((resolve) => socket.on("error", () => {}).on("close", resolve));
+  assert.equal(String((await once(socket, "data"))[0]), "a&b c");
+  await run("etcdctl", endpoint, "del", "--prefix", "name/");
+  await killed;
+  assert.equal(await lock.exited, 1);
+  assert.match(lock.output, /stopped the command because the lock was lost/);
+});
+
 test("kvorum init writes a cluster with mutual TLS", async (t) => {
   const out = `${newDirectory()}/trial`;
   const port = await freePortRange(3);

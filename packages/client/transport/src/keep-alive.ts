@@ -21,6 +21,12 @@ import { isTemporary } from "./watch.ts";
 
 export type KeepAliveResponse = etcdserverpb.LeaseKeepAliveResponse;
 
+interface KeepAliveOptions {
+  readonly signal?: AbortSignal;
+  readonly ttlSeconds?: number;
+  readonly onRenewed?: (aliveUntilMs: number) => void;
+}
+
 /**
  * Renews a lease once.
  *
@@ -76,17 +82,18 @@ async function renewOnce(
  * revoked, when `signal` is aborted, or when the client is closed.
  *
  * @param options - ttlSeconds: the lease's remaining TTL. If it is omitted, the client waits
- *   indefinitely for the first response.
+ *   indefinitely for the first response. onRenewed: receives the monotonic time until which the
+ *   lease is certain not to expire.
  * @throws ClientError if the server rejects a renewal for any reason other than a missing lease.
  */
 export async function* keepAlive(
   client: Client,
   leaseId: bigint,
-  options: { signal?: AbortSignal; ttlSeconds?: number } = {},
+  options: KeepAliveOptions = {},
 ): AsyncGenerator<KeepAliveResponse, void, void> {
   const { signal, part } = joinSignals(options.signal ?? client.closing, client.closing);
   try {
-    yield* renewUntilAborted(client, leaseId, signal, options.ttlSeconds);
+    yield* renewUntilAborted(client, leaseId, signal, options);
   } finally {
     part();
   }
@@ -96,7 +103,7 @@ async function* renewUntilAborted(
   client: Client,
   leaseId: bigint,
   signal: AbortSignal,
-  ttlSeconds: number | undefined,
+  { ttlSeconds, onRenewed }: KeepAliveOptions,
 ): AsyncGenerator<KeepAliveResponse, void, void> {
   const { clock, timers } = client;
   let ttlMs = ttlSeconds === undefined ? UNKNOWN_LEASE_TTL_MS : ttlSeconds * 1000;
@@ -119,6 +126,7 @@ async function* renewUntilAborted(
           if (response.TTL <= 0) return;
           ttlMs = response.TTL * 1000;
           aliveUntilMs = renewal.sentMs + ttlMs;
+          onRenewed?.(aliveUntilMs);
           yield response;
           await pause(ttlMs / 3, signal, timers);
           if (signal.aborted) return;

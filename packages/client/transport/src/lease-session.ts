@@ -14,14 +14,23 @@ export class LeaseSession {
   readonly leaseId: bigint;
   /** Resolves once the lease is no longer kept alive, including after close(); never rejects. */
   readonly lost: Promise<void>;
+  readonly ttlMs: number;
   readonly #stop: AbortController;
+  #aliveUntilMs: number;
   #isLost = false;
 
   private constructor(client: Client, leaseId: bigint, ttlSeconds: number) {
     this.client = client;
     this.leaseId = leaseId;
     this.#stop = new AbortController();
+    this.ttlMs = ttlSeconds * 1000;
+    this.#aliveUntilMs = client.clock.monotonicMs() + this.ttlMs;
     this.lost = this.#keepAlive(ttlSeconds);
+  }
+
+  /** The time until the lease may expire if no further renewal succeeds. 0 if it is lost. */
+  get remainingMs(): number {
+    return this.#isLost ? 0 : Math.max(0, this.#aliveUntilMs - this.client.clock.monotonicMs());
   }
 
   /** @throws ClientError */
@@ -58,6 +67,9 @@ export class LeaseSession {
       for await (const renewal of keepAlive(this.client, this.leaseId, {
         signal: this.#stop.signal,
         ttlSeconds,
+        onRenewed: (aliveUntilMs) => {
+          this.#aliveUntilMs = aliveUntilMs;
+        },
       })) {
         if (renewal.TTL <= 0) break;
       }

@@ -29,22 +29,15 @@ export function childProblem(result: ChildResult): string | null {
   return result.code === 0 ? null : `exit status ${result.code}`;
 }
 
-/**
- * Builds a child's environment by merging this process's environment with `added`. `winner` decides
- * which value is used if a variable is set in both.
- */
+/** Returns this process's environment, overridden by `added`. */
 export function childEnvironment(
   own: {
     readonly env: { readonly [name: string]: string | undefined };
     readonly envNames: readonly string[];
   },
   added: { readonly [name: string]: string },
-  winner: "own" | "added",
 ): { readonly [name: string]: string } {
   const result: { [name: string]: string } = {};
   for (const name of own.envNames) result[name] = own.env[name] ?? "";
-  for (const [name, value] of Object.entries(added)) {
-    if (winner === "added" || result[name] === undefined) result[name] = value;
-  }
-  return result;
+  return { ...result, ...added };
 }

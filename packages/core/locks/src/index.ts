@@ -17,5 +17,6 @@ export {
   queueRange,
   waiterKey,
   waiterNames,
+  waitForRelease,
   waitForOwner,
 } from "./queue.ts";

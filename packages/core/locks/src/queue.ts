@@ -267,15 +267,27 @@ export async function waitForOwner(calls: RecipeCalls, name: Uint8Array): Promis
   }
 }
 
+/** Resolves when a waiter's key has been deleted. */
+export async function waitForRelease(
+  calls: RecipeCalls,
+  { key, revision }: Pick<Waiter, "key" | "revision">,
+): Promise<void> {
+  for (;;) {
+    const { kvs, header } = await calls.range({ key });
+    if (kvs[0]?.createRevision !== revision) return;
+    if (await waitForDelete(calls, key, (header?.revision ?? 0) + 1)) return;
+  }
+}
+
+/** Returns false if the history was compacted, so that the caller must read the key again. */
 async function waitForDelete(
   calls: RecipeCalls,
   key: Uint8Array,
   startRevision: number,
-): Promise<void> {
+): Promise<boolean> {
   for await (const response of calls.watch({ key, startRevision })) {
-    if (response.events.some(({ type }) => type === mvccpb.EventType.DELETE)) return;
-    // The deletion may have been compacted, so check the queue again.
-    if (response.compactRevision !== 0) return;
+    if (response.events.some(({ type }) => type === mvccpb.EventType.DELETE)) return true;
+    if (response.compactRevision !== 0) return false;
     if (response.canceled) break;
   }
   throw new RequestError("LostWatcher", { hasStack: true });

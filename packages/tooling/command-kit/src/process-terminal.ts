@@ -184,23 +184,8 @@ export class ProcessTerminal implements Terminal {
     command: readonly [string, ...string[]],
     env: { readonly [name: string]: string },
   ): Promise<ChildResult> {
-    const { spawn } = await import("node:child_process");
-    return await new Promise((resolve) => {
-      const child = spawn(command[0], command.slice(1), {
-        stdio: ["ignore", "inherit", "inherit"],
-        env,
-      });
-      child.on("error", (error) => {
-        const notFound = (error as NodeJS.ErrnoException).code === "ENOENT";
-        const startError = notFound
-          ? command[0].includes("/")
-            ? `fork/exec ${command[0]}: no such file or directory`
-            : `exec: ${JSON.stringify(command[0])}: executable file not found in $PATH`
-          : `fork/exec ${command[0]}: ${(error as NodeJS.ErrnoException).code === "EACCES" ? "permission denied" : error.message}`;
-        resolve({ code: null, signal: null, startError });
-      });
-      child.on("close", (code, signal) => resolve({ code, signal, startError: null }));
-    });
+    const { startCommand } = await import("./child/child-command.ts");
+    return await startCommand(command, { env, stdin: "ignore" }).exited;
   }
 
   onHangup(callback: () => void): () => void {

@@ -10,6 +10,8 @@ export interface ChildResult {
   readonly signal: string | null;
   /** The reason why the child could not be started; null if it started. */
   readonly startError: string | null;
+  /** Whether the child could not be started because its program does not exist. */
+  readonly isMissing?: boolean;
 }
 
 export interface Terminal {

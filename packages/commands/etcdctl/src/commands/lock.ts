@@ -1,14 +1,16 @@
-import { bytesToText, textToBytes } from "@kvorum/base";
+import { textToBytes } from "@kvorum/base";
 import { acquireLock, type HeldLock, kv, LeaseSession } from "@kvorum/client";
 import {
   badArguments,
+  type ChildResult,
   type CommandCall,
   CommandError,
   ExitCode,
   logLine,
 } from "@kvorum/command-kit";
-import { childEnvironment, childProblem } from "../child.ts";
+import { childProblem } from "../child.ts";
 import { interrupted, withInterruptibleSession } from "../interruption.ts";
+import { runLocked } from "../locked-command.ts";
 import { unlessLost } from "../lost-lease.ts";
 import { getRendering } from "../render/kv.ts";
 import type { Session } from "../session.ts";
@@ -18,9 +20,7 @@ const DEFAULT_TTL_SECONDS = 60;
 /**
  * Timeout for releasing the lock. If it is exceeded, the lock is released when its lease expires.
  */
-const RELEASE_LIMIT_MS = 5000;
-const LOST_MEANWHILE =
-  "Error: lost the lock while running the command; another client may hold it (session expired)";
+const RELEASE_OPTIONS = { timeoutMs: 5000 };
 /** The exit code to use if the child was killed by a signal. */
 const SIGNALED_EXIT_CODE = 255;
 
@@ -47,35 +47,34 @@ export async function run(call: CommandCall): Promise<number> {
     }
     const client = await session.connectedClient();
     const lease = await LeaseSession.open(client, { ttlSeconds, signal: stop });
-    try {
-      const lock = await acquireLock(lease, textToBytes(name), { signal: stop });
+    let lock: HeldLock | null = null;
+    const release = async (): Promise<void> => {
+      const held = lock;
       try {
-        if (command[0] !== undefined) {
-          let isRunning = true;
-          // Warn the user if the lock is lost while the command runs. The command's effects cannot
-          // be undone.
-          void lease.lost.then(() => {
-            if (isRunning) terminal.writeError(`${LOST_MEANWHILE}\n`);
-          });
-          try {
-            return await runLocked(session, lock, command as [string, ...string[]]);
-          } finally {
-            isRunning = false;
-          }
-        }
+        if (held !== null) await unlessLost(lease, () => held.unlock(RELEASE_OPTIONS));
+      } finally {
+        await unlessLost(lease, () => lease.close(RELEASE_OPTIONS));
+      }
+    };
+    try {
+      lock = await acquireLock(lease, textToBytes(name), { signal: stop });
+      if (command[0] !== undefined) {
+        checkExit(await runLocked(terminal, lease, lock, command as [string, ...string[]]));
+      } else {
         await printLock(session, client, lock, stop);
         const ended = await Promise.race([
           interrupted(stop),
           lease.lost.then(() => "lost" as const),
         ]);
         if (ended === "lost") throw new CommandError(ExitCode.Error, "session expired");
-        return 0;
-      } finally {
-        await unlessLost(lease, () => lock.unlock({ timeoutMs: RELEASE_LIMIT_MS }));
       }
-    } finally {
-      await unlessLost(lease, () => lease.close({ timeoutMs: RELEASE_LIMIT_MS }));
+    } catch (error) {
+      // The first error explains the exit. If the release fails too, the lease expires.
+      await release().catch(() => {});
+      throw error;
     }
+    await release();
+    return 0;
   });
 }
 
@@ -90,19 +89,10 @@ async function printLock(
   session.display(getRendering(response, session));
 }
 
-async function runLocked(
-  session: Session,
-  lock: HeldLock,
-  command: readonly [string, ...string[]],
-): Promise<number> {
-  const { terminal } = session;
-  const added = {
-    ETCD_LOCK_KEY: bytesToText(lock.key),
-    ETCD_LOCK_REV: String(lock.revision),
-  };
-  const result = await terminal.runChild(command, childEnvironment(terminal, added, "own"));
+/** @throws CommandError with the command's exit code, if the command has failed */
+function checkExit(result: ChildResult): void {
   const problem = childProblem(result);
-  if (problem === null) return 0;
+  if (problem === null) return;
   const code = result.code ?? (result.signal === null ? ExitCode.Error : SIGNALED_EXIT_CODE);
   throw new CommandError(code, problem);
 }

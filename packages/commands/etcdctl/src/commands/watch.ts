@@ -163,7 +163,7 @@ async function runForEach(
       ETCD_WATCH_KEY: quoteBytes(event.kv?.key ?? new Uint8Array(0)),
       ETCD_WATCH_VALUE: quoteBytes(event.kv?.value ?? new Uint8Array(0)),
     };
-    const env = childEnvironment(terminal, added, "added");
+    const env = childEnvironment(terminal, added);
     const problem = childProblem(await terminal.runChild(command, env));
     if (problem === null) continue;
     const words = command.map((word) => quoteBytes(textToBytes(word))).join(" ");

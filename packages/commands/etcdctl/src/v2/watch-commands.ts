@@ -45,7 +45,7 @@ export const execWatch: Run = async (call) => {
       };
       // Not awaited: each event starts a new child process.
       void terminal
-        .runChild(command as [string, ...string[]], childEnvironment(terminal, added, "added"))
+        .runChild(command as [string, ...string[]], childEnvironment(terminal, added))
         .then(({ startError }) => {
           if (startError !== null) fail(new Failure(ExitCode.BadArguments, startError));
         });

@@ -1,9 +1,9 @@
 /** `kvorum service register`. */
 
-import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { checkAddress, type InstanceName, parseDefinition } from "@kvorum/catalog";
 import { badArguments, CommandError, ExitCode, type FlagSet } from "@kvorum/command-kit";
+import { startCommand } from "@kvorum/command-kit/child";
 import type { Session } from "@kvorum/feature-kit/command";
 import { type Registration, type ServiceCheck, ServiceRegistry } from "@kvorum/library";
 import { defineCatalogRun, openCatalog } from "../catalog-session.ts";
@@ -100,22 +100,19 @@ async function runRegistered(
     return ExitCode.Interrupted;
   }
   session.note(`${service}/${id}: registered`);
-  const child = spawn(file, args, { stdio: "inherit" });
+  const child = startCommand([file, ...args], { env: process.env, stdin: "inherit" });
   const release = session.terminal.onInterrupt(
-    (signal) => void deregister().then(() => child.kill(signal)),
+    (signal) => void deregister().then(() => child.forward(signal)),
   );
   // Many servers reload on SIGHUP, so the instance stays registered unless the command exits.
-  const releaseHangup = session.terminal.onHangup(() => child.kill("SIGHUP"));
+  const releaseHangup = session.terminal.onHangup(() => child.forward("SIGHUP"));
   try {
-    return await new Promise<number>((resolve, reject) => {
-      child.on("error", (error: NodeJS.ErrnoException) => {
-        const cause = error.code === "ENOENT" ? "command not found" : error.message;
-        reject(new CommandError(ExitCode.Error, `cannot run ${file}: ${cause}`));
-      });
-      child.on("exit", (code, signal) =>
-        resolve(code ?? SIGNAL_EXIT_BASE + constants.signals[signal!]),
-      );
-    });
+    const { code, signal, startError, isMissing } = await child.exited;
+    if (startError !== null) {
+      const cause = isMissing === true ? "command not found" : startError;
+      throw new CommandError(ExitCode.Error, `cannot run ${file}: ${cause}`);
+    }
+    return code ?? SIGNAL_EXIT_BASE + constants.signals[signal as NodeJS.Signals];
   } finally {
     release();
     releaseHangup();
