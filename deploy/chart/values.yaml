@@ -122,9 +122,11 @@ console:
   readOnly: false
 
 auth:
+  # Required with rootPasswordSecret. If true, the members create the user root and enable authentication, so
+  # clients must log in. If false, they leave authentication as it is.
+  enabled: null
   # A secret whose key `password` is the password of the user root. If authentication is enabled, members need
-  # it to join and to be removed, unless the common name in tlsSecret is a user with the root role. The chart
-  # does not enable authentication.
+  # it to join and to be removed, unless the common name in tlsSecret is a user with the root role.
   rootPasswordSecret: ""
 
 # Additional ETCD_* variables, such as ETCD_LOG_LEVEL: debug. They override those that the chart sets.
@@ -139,4 +141,5 @@ environment: {}
 #   *.<release>-peers.<namespace>.svc.cluster.local
 #   <release>.<namespace>.svc
 #   localhost
+# The peer port accepts only certificates that cover the first name, so do not give it to applications.
 tlsSecret: ""

@@ -113,7 +113,14 @@ ETCD_AUDIT_POLICY_FILE: /etc/etcd/audit/policy.yaml
 ETCD_ENABLE_PLAIN_API: true
 ETCD_PLAIN_API_READ_ONLY: {{ toJson .Values.console.readOnly }}
 {{- end }}
+{{- $enablesAuth := (.Values.auth).enabled }}
+{{- if and $enablesAuth (not .Values.auth.rootPasswordSecret) }}{{ fail "auth.enabled requires auth.rootPasswordSecret" }}{{ end }}
 {{- if (.Values.auth).rootPasswordSecret }}
+{{- if $enablesAuth }}
+ETCD_ROOT_PASSWORD_FILE: /etc/etcd/auth/password
+{{- else if not (or (kindIs "bool" $enablesAuth) (.Values.environment).ETCD_ROOT_PASSWORD_FILE) }}
+{{- fail "auth.rootPasswordSecret alone does not enable authentication. Set auth.enabled to true, so that clients must log in, or to false if you enable authentication yourself" }}
+{{- end }}
 ETCD_JOIN_USER: root
 ETCD_JOIN_PASSWORD_FILE: /etc/etcd/auth/password
 {{- end }}

@@ -22,6 +22,10 @@
 - { name: {{ $prefix }}_TRUSTED_CA_FILE, value: /etc/etcd/tls/ca.crt }
 - { name: {{ $prefix }}_CLIENT_CERT_AUTH, value: "true" }
 {{- end }}
+{{- /* The peer port bypasses users and roles. Every member's certificate covers the name of pod 0. */}}
+{{- if not (.Values.environment).ETCD_PEER_CERT_ALLOWED_CN }}
+- { name: ETCD_PEER_CERT_ALLOWED_HOSTNAME, value: "{{ .Release.Name }}-0.{{ .Release.Name }}-peers.{{ .Release.Namespace }}.svc" }
+{{- end }}
 - { name: ETCD_JOIN_CERT, value: /etc/etcd/tls/tls.crt }
 - { name: ETCD_JOIN_KEY, value: /etc/etcd/tls/tls.key }
 - { name: ETCD_JOIN_CACERT, value: /etc/etcd/tls/ca.crt }

@@ -16,7 +16,7 @@ const PLACEMENT = {
 const VALUES = {
   ...PLACEMENT,
   tlsSecret: "tls",
-  auth: { rootPasswordSecret: "root" },
+  auth: { enabled: false, rootPasswordSecret: "root" },
   audit: { enabled: true, policy: { rules: [{ level: "metadata" }] } },
   backup: { url: "s3://bucket/etcd", s3: { credentialsSource: "web-identity", sse: "AES256" } },
   restore: { enabled: true, revision: 2_000_000_001, ageIdentitySecret: "age" },

@@ -22,7 +22,7 @@ const QUICK = {
 
 const FEATURES = {
   tlsSecret: "tls",
-  auth: { rootPasswordSecret: "root" },
+  auth: { enabled: false, rootPasswordSecret: "root" },
   maintenance: { autoDefrag: true, autoSpaceRecovery: true },
   audit: { enabled: true, policy: { rules: [{ verbs: ["write"], level: "metadata" }] } },
   console: { enabled: true, readOnly: true },
@@ -103,6 +103,22 @@ test("an override can refer to the value that it replaces", { skip }, () => {
     env.slice(-3).map(({ value }) => value),
     ["/var/lib/etcd/data/a $$(ETCD_DATA_DIR) 2147483648", "1", "$(ETCD_DATA_DIR)"],
   );
+});
+
+test("a root password requires a choice, and the peer port accepts only members", { skip }, () => {
+  const variable = (name: string, values: Parameters<typeof renderChart>[1]) =>
+    statefulSetOf(renderChart(CHART, values)).template.spec.containers[0].env.find(
+      (one) => one.name === name,
+    )?.value;
+  const passwordFile = (auth: object) => variable("ETCD_ROOT_PASSWORD_FILE", { auth });
+  assert.throws(() => passwordFile({ rootPasswordSecret: "root" }), /Set auth.enabled/);
+  assert.throws(() => passwordFile({ enabled: true }), /requires auth.rootPasswordSecret/);
+  assert.equal(passwordFile({ enabled: false, rootPasswordSecret: "root" }), undefined);
+  assert.match(passwordFile({ enabled: true, rootPasswordSecret: "root" })!, /auth\/password$/);
+  const peers = (environment: object) =>
+    variable("ETCD_PEER_CERT_ALLOWED_HOSTNAME", { tlsSecret: "tls", environment });
+  assert.match(peers({})!, /^(.+)-0\.\1-peers\..+\.svc$/);
+  assert.equal(peers({ ETCD_PEER_CERT_ALLOWED_CN: "member" }), undefined);
 });
 
 test("the chart rejects unknown values and an incomplete restore", { skip }, () => {

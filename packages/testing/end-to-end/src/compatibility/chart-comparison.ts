@@ -1,6 +1,6 @@
 /** Renders both Helm charts with the same values, and compares the manifests. */
 
-import { cpSync } from "node:fs";
+import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { renderChart } from "../chart/manifests.ts";
@@ -48,8 +48,12 @@ export async function compareCharts(comparison: Comparison): Promise<Finding[]> 
 }
 
 function factsOf(chart: string): string[] {
+  // A chart that has `auth.enabled` requires it, and the schema of any other chart rejects it.
+  const schema = JSON.parse(readFileSync(join(chart, "values.schema.json"), "utf8"));
+  const choice = "enabled" in schema.properties.auth.properties ? { enabled: false } : {};
+  const features = { ...VALUES.features, auth: { ...VALUES.features.auth, ...choice } };
   return (
-    Object.entries(VALUES)
+    Object.entries({ ...VALUES, features })
       .flatMap(([name, values]) =>
         renderChart(chart, values).flatMap((manifest) =>
           manifestValues(manifest, `chart (${name}): ${manifest.kind}/${manifest.metadata.name}`),
