@@ -42,9 +42,9 @@ export async function acquireLock(
     revision: header?.revision ?? 0,
     deleted: async (signal) => {
       const watching = new ClientRecipeCalls(client, { signal, waitsForLeader: true });
-      while (!signal.aborted) {
+      for (let existsAt = header?.revision; !signal.aborted; existsAt = undefined) {
         try {
-          return await asClientErrors(recipes.waitForRelease(watching, acquired));
+          return await asClientErrors(recipes.waitForRelease(watching, acquired, existsAt));
         } catch (error) {
           // A member may reject the watch, for example at a limit. Each retry still reads the key.
           if (!(error instanceof ClientError) && !signal.aborted) throw error;

@@ -51,7 +51,8 @@ export async function runLocked(
   const checkLease = (): void => {
     if (untilGraceMs() > 0) timer = setTimeout(checkLease, Math.min(untilGraceMs(), MAX_SLEEP_MS));
     else {
-      stop.reason ??= "the lock's lease could not be renewed; a larger --ttl outlasts longer outages";
+      stop.reason ??=
+        "the lock's lease could not be renewed; a larger --ttl outlasts longer outages";
       tree?.terminate();
     }
   };

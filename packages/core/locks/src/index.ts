@@ -17,6 +17,6 @@ export {
   queueRange,
   waiterKey,
   waiterNames,
-  waitForRelease,
   waitForOwner,
+  waitForRelease,
 } from "./queue.ts";

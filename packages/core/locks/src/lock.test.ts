@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
 import { settled } from "@kvorum/base/testing";
 import { acquireLock, tryLock } from "./lock.ts";
-import { waitForOwner } from "./queue.ts";
+import { waitForOwner, waitForRelease } from "./queue.ts";
 import { MemoryStore, text } from "./testing/memory-store.ts";
 
 const name = utf8ToBytes("jobs");
@@ -200,9 +200,30 @@ for (const lease of [7587869753155678981n, -2n]) {
   });
 }
 
+test("any leased key directly under the name is a holder, and a nested lock's key is not", async () => {
+  const { store } = setUp();
+  store.put("jobs/nested/7", "", 7n);
+  store.put("jobs/notes");
+  assert.ok(await tryLock(store.calls(), { name, leaseId: 1n }));
+  store.expireLease(1n);
+  store.put("jobs/3f2b8c1e-host-a", "", 8n);
+  assert.equal(await tryLock(store.calls(), { name, leaseId: 1n }), null);
+});
+
+test("waitForRelease() resolves when the holder's key is deleted", async () => {
+  const { store, lock } = setUp();
+  let isReleased = false;
+  const released = waitForRelease(store.calls(), await lock(1n)).then(() => (isReleased = true));
+  store.put("jobs/1", "changed", 1n);
+  await settled();
+  assert.equal(isReleased, false);
+  store.delete("jobs/1");
+  await released;
+});
+
 test("a holder blocks even if its transaction also created unrelated keys", async () => {
   const { store } = setUp();
-  for (const key of ["jobs/0 before", "jobs/7", "jobs/z after"]) {
+  for (const key of ["jobs/0/before", "jobs/7", "jobs/z/after"]) {
     store.revision = 1;
     store.put(key, "", 7n);
   }
@@ -212,7 +233,7 @@ test("a holder blocks even if its transaction also created unrelated keys", asyn
 test("unrelated keys that are named like decimal lease IDs are not read one by one", async () => {
   const { store } = setUp();
   const addTimestamps = (from: bigint) => {
-    for (let i = 0n; i < 500n; i++) store.put(`jobs/${from + i}`, "", 9n);
+    for (let i = 0n; i < 500n; i++) store.put(`jobs/${from + i}`);
   };
   addTimestamps(1_700_000_000_000_000_000n);
   for (let i = 0; i < 500; i++) store.put(`jobs/${`${i}`.padStart(20, "0")}`);

@@ -8,7 +8,7 @@
  * the version that its own call wrote.
  */
 
-import { bytesToLatin1, concatBytes, equalBytes, utf8ToBytes } from "@kvorum/base";
+import { concatBytes, equalBytes, utf8ToBytes } from "@kvorum/base";
 import { type Init, RequestError } from "@kvorum/proto";
 import * as pb from "@kvorum/proto/etcdserverpb";
 import * as mvccpb from "@kvorum/proto/mvccpb";
@@ -54,19 +54,17 @@ export function waiterNames(lease: bigint): string[] {
   return [BigInt.asUintN(64, lease), lease].flatMap((id) => [id.toString(16), id.toString()]);
 }
 
-/** Matches every result of `waiterNames`. */
-const WAITER_NAME = /^-?(?:[0-9a-f]{1,16}|[1-9]\d{0,19})$/;
-
-function suffixOf(name: Uint8Array, key: Uint8Array): string {
-  return bytesToLatin1(key.subarray(name.length + 1));
+/** Whether a key under the prefix has no further slash. A deeper key belongs to another name. */
+function isDirectlyUnder(name: Uint8Array, key: Uint8Array): boolean {
+  return !key.includes(SLASH, name.length + 1);
 }
 
 /**
- * Whether a key under the prefix is a waiter key, which is named after the lease that it is attached
- * to. Other keys are unrelated and do not block any waiter.
+ * Whether a key under the prefix is a waiter key. Clients name these keys in different ways, so every
+ * leased key directly under the name counts. Other keys are unrelated and do not block any waiter.
  */
 export function isWaiter(name: Uint8Array, { key, lease }: mvccpb.KeyValue): boolean {
-  return lease !== 0n && waiterNames(lease).includes(suffixOf(name, key));
+  return lease !== 0n && isDirectlyUnder(name, key);
 }
 
 export interface FoundWaiter {
@@ -103,9 +101,9 @@ export async function findWaiter(
     });
     first ??= response;
     const { header } = first;
-    const page = response === first ? first.kvs : await skipNumberedKeys(calls, name, response.kvs);
+    const page = response === first ? first.kvs : await skipUnrelated(calls, name, response.kvs);
     for (const listed of page) {
-      const kv = response === first ? listed : await readCandidate(calls, name, listed);
+      const kv = response === first ? listed : await readCandidate(calls, listed);
       if (kv !== null && isWaiter(name, kv)) return { kv, header };
     }
     if (response.kvs.length < limit) return { kv: null, header };
@@ -116,29 +114,27 @@ export async function findWaiter(
   }
 }
 
-/** A decimal number that is too long to be a lease ID in hexadecimal. */
-const LONG_NUMBER = /^[1-9]\d{16,19}$/;
 /** Below the default of --max-txn-ops. */
 const MAX_COMPARED_KEYS = 100;
 
 /**
- * Removes unrelated keys that are named like a decimal lease ID, such as timestamps in nanoseconds.
- * Their leases are compared in batches, because reading each key would take a round trip.
+ * Removes keys that cannot be waiters from a keys-only page, in which etcd 3.7 omits the leases. The
+ * leases are compared in batches, because reading each key would take a round trip.
  */
-async function skipNumberedKeys(
+async function skipUnrelated(
   calls: RecipeCalls,
   name: Uint8Array,
   page: readonly mvccpb.KeyValue[],
 ): Promise<mvccpb.KeyValue[]> {
-  const remaining = new Set(page);
-  const numbered = page.filter(({ key }) => LONG_NUMBER.test(suffixOf(name, key)));
-  while (numbered.length > 1) {
-    const batch = numbered.splice(0, MAX_COMPARED_KEYS);
+  const remaining = new Set(page.filter(({ key }) => isDirectlyUnder(name, key)));
+  const unknown = [...remaining].filter(({ lease }) => lease === 0n);
+  while (unknown.length > 1) {
+    const batch = unknown.splice(0, MAX_COMPARED_KEYS);
     const compare = batch.map(({ key }) => ({
       key,
       target: pb.CompareTarget.LEASE,
-      result: pb.CompareResult.NOT_EQUAL,
-      lease: BigInt.asIntN(64, BigInt(suffixOf(name, key))),
+      result: pb.CompareResult.EQUAL,
+      lease: 0n,
     }));
     // Without a linearizable read, a lagging member could compare a holder's key before it exists.
     const success = [{ requestRange: { key: batch[0]!.key, countOnly: true } }];
@@ -150,13 +146,11 @@ async function skipNumberedKeys(
   return [...remaining];
 }
 
-/** Reads a key whose name could be a lease ID, because etcd 3.7's keys-only response omits the lease. */
+/** Reads a key of a keys-only page, with its value and lease. */
 async function readCandidate(
   calls: RecipeCalls,
-  name: Uint8Array,
   { key, createRevision }: mvccpb.KeyValue,
 ): Promise<mvccpb.KeyValue | null> {
-  if (!WAITER_NAME.test(suffixOf(name, key))) return null;
   const [kv] = (await calls.range({ key })).kvs;
   return kv?.createRevision === createRevision ? kv : null;
 }
@@ -267,11 +261,16 @@ export async function waitForOwner(calls: RecipeCalls, name: Uint8Array): Promis
   }
 }
 
-/** Resolves when a waiter's key has been deleted. */
+/**
+ * Resolves when a waiter's key has been deleted.
+ * @param existsAt - a revision at which the key existed, which saves a read
+ */
 export async function waitForRelease(
   calls: RecipeCalls,
   { key, revision }: Pick<Waiter, "key" | "revision">,
+  existsAt?: number,
 ): Promise<void> {
+  if (existsAt !== undefined && (await waitForDelete(calls, key, existsAt + 1))) return;
   for (;;) {
     const { kvs, header } = await calls.range({ key });
     if (kvs[0]?.createRevision !== revision) return;

@@ -22,12 +22,12 @@ const recipes: Readonly<Record<string, (store: Store) => Promise<LockHandle>>> =
 };
 
 /**
- * Writes more unrelated keys than fit in one read. Some are named like lease IDs, and one has a
- * lease.
+ * Writes more unrelated keys than fit in one read. Some are named like lease IDs, and a nested one
+ * has a lease.
  */
 async function fill(store: Store): Promise<void> {
   for (let i = 0; i < 30; i++) await store.put(`x/${(2000 + i).toString(16)}`, "a report");
-  await store.put("x/2026-12", "a report", { lease: await store.lease(60) });
+  await store.put("x/reports/2026-12", "a report", { lease: await store.lease(60) });
   await store.bytes().put(Uint8Array.of(0x78, 0x2f, 0xff), Uint8Array.of(0xff));
 }
 

@@ -103,11 +103,11 @@ export class MemoryStore {
     return { ...pb.createDeleteRangeResponse(), header: this.#header };
   }
 
-  /** A comparison tests a revision for equality, or a lease for inequality. */
+  /** A comparison tests a revision or a lease for equality. */
   #txn({ compare = [], success = [], failure = [] }: Init<pb.TxnRequest>): pb.TxnResponse {
     const succeeded = compare.every(({ key, target, createRevision, modRevision, lease }) => {
       const kv = this.get(text(key));
-      if (target === pb.CompareTarget.LEASE) return (kv?.lease ?? 0n) !== lease;
+      if (target === pb.CompareTarget.LEASE) return (kv?.lease ?? 0n) === lease;
       return target === pb.CompareTarget.MOD
         ? BigInt(kv?.modRevision ?? 0) === modRevision
         : BigInt(kv?.createRevision ?? 0) === createRevision;

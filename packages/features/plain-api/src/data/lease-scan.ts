@@ -81,7 +81,10 @@ interface FoundQueue<Participant> {
   readonly count: number;
 }
 
-/** Returns the queues whose keys the caller may read, sorted by name and starting at `from`. */
+/**
+ * Returns the queues whose keys the caller may read, sorted by name and starting at `from`. Only a key
+ * that is named after its lease reveals a queue, but every waiter key of that queue is then listed.
+ */
 export async function findQueues<Participant>(
   calls: Calls,
   from: Buffer,
@@ -93,28 +96,40 @@ export async function findQueues<Participant>(
   const start = from.toString("latin1");
   const newQueue = () => ({ count: 0, keys: new Smallest<number, Buffer>(1 + MAX_SAMPLE_ITEMS) });
   const first = new Smallest<string, ReturnType<typeof newQueue>>(limit + 1);
-  function visit(key: string): void {
-    const name = key.slice(0, key.lastIndexOf("/"));
-    if (name < start || mayRead?.(key) === false) return;
-    const entry = replica.keys.read(bytesOf(key), replica.revision);
-    if (entry === null || !isWaiter(bytesOf(name), entry)) return;
-    const queue = first.obtain(name, newQueue);
-    queue.count++;
-    queue.keys.obtain(entry.createRevision, () => bytesOf(key));
-  }
-  function* scan() {
+  function* visitLeasedKeys(visitorOf: (id: bigint) => (key: string) => boolean) {
     let visited = 0;
     for (const id of yield* replica.leases.listInSteps()) {
       calls.throwIfCanceled();
-      const suffixes = waiterNames(id).map((name) => `/${name}`);
+      const visit = visitorOf(id);
       for (const key of replica.leases.attachedKeys(id)) {
-        const isCandidate = suffixes.some((suffix) => key.endsWith(suffix));
-        if (isCandidate) visit(key);
-        if (isCandidate || ++visited % STEP_KEYS === 0) yield;
+        if (visit(key) || ++visited % STEP_KEYS === 0) yield;
       }
       if (++visited % STEP_KEYS === 0) yield;
     }
+  }
+  const nameOf = (key: string): string => key.slice(0, key.lastIndexOf("/"));
+  function* scan() {
+    yield* visitLeasedKeys((id) => {
+      const suffixes = waiterNames(id).map((name) => `/${name}`);
+      return (key) => {
+        const isCandidate = suffixes.some((suffix) => key.endsWith(suffix));
+        if (isCandidate && nameOf(key) >= start && mayRead?.(key) !== false)
+          first.obtain(nameOf(key), newQueue);
+        return isCandidate;
+      };
+    });
     const found = first.sorted();
+    const byName = new Map(found);
+    const addWaiter = (key: string): boolean => {
+      const queue = key.includes("/") ? byName.get(nameOf(key)) : undefined;
+      if (queue === undefined || mayRead?.(key) === false) return false;
+      const entry = replica.keys.read(bytesOf(key), replica.revision);
+      if (entry === null || !isWaiter(bytesOf(nameOf(key)), entry)) return true;
+      queue.count++;
+      queue.keys.obtain(entry.createRevision, () => bytesOf(key));
+      return true;
+    };
+    if (found.length > 0) yield* visitLeasedKeys(() => addWaiter);
     const queues: FoundQueue<Participant>[] = [];
     for (const [name, { count, keys }] of found.slice(0, limit)) {
       const participants = keys.sorted().flatMap(([, key]) => {
