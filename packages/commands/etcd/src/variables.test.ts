@@ -1,4 +1,4 @@
-/** Tests `ETCD_*` variables that other software may have set, with the real extensions. */
+/** Tests settings that have no effect or that other software may have set, with the real extensions. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +16,8 @@ function start(environment: Record<string, string>, ...flags: readonly string[])
     platform: { operatingSystem: "linux", goArchitecture: "amd64", nodeVersion: process.version },
     clock: time,
     timers: time,
-    readFile: () => new Uint8Array(0),
+    // The path of a configuration file is its contents.
+    readFile: (path) => Buffer.from(path),
     writeStdout: () => {},
     writeStderr: () => {},
     defaultHost: () => null,
@@ -52,8 +53,68 @@ test("an invalid variable of an enabled feature, or a stray flag, prevents start
   assert.equal(start({ ETCD_ENABLE_REVISION_TIMES: "5" }).action, "exit");
 });
 
-test("ETCD_ROOT_PASSWORD produces a warning that does not contain the password", () => {
-  const { log } = start({ ETCD_ROOT_PASSWORD: "hunter2" }, "--log-level=error");
-  assert.match(log, /ETCD_ROOT_PASSWORD does not enable authentication/);
-  assert.doesNotMatch(log, /hunter2/);
+const file = (...lines: readonly string[]): string => `--config-file=${lines.join("\n")}`;
+const HTTPS_PEERS = "listen-peer-urls: https://127.0.0.1:2380";
+const peerSection = (more: string): string =>
+  `peer-transport-security: {cert-file: c, key-file: k, ${more}}`;
+
+test("a protection or a Kvorum setting that has no effect prevents startup, and is named", () => {
+  const cases: readonly (readonly [string, Record<string, string>, ...string[]])[] = [
+    ["root_password_file", {}, file("root_password_file: hunter2")],
+    ["rootPassword", {}, file("rootPassword: hunter2")],
+    ["backpu-url", {}, file("backpu-url: file:///hunter2")],
+    ["client_transport_security", {}, file("client_transport_security: {cert_file: c}")],
+    ["peer-transport-security: ca-file", {}, file(HTTPS_PEERS, peerSection("ca-file: ca"))],
+    ["peer-transport-security: crl-file", {}, file(HTTPS_PEERS, peerSection("crl-file: r"))],
+    [
+      "peer-client-cert-auth",
+      {},
+      file(HTTPS_PEERS, "peer-client-cert-auth: true", peerSection("client-cert-auth: false")),
+    ],
+    ["--client-cert-auth", {}, file("name: a"), "--client-cert-auth"],
+    ["ETCD_BACKUP_URL", { ETCD_BACKUP_URL: "file:///hunter2" }, file("name: a")],
+    ["ETCD_ROOT_PASSWORD", { ETCD_ROOT_PASSWORD: "hunter2" }, "--log-level=error"],
+    ["ETCD_TRUSTED_CA_FILES", { ETCD_TRUSTED_CA_FILES: "ca" }],
+    ["client-cert-auth", {}, "--client-cert-auth"],
+    ["peer-cert-allowed-cn", {}, "--peer-cert-allowed-cn=a"],
+  ];
+  for (const [name, environment, ...flags] of cases) {
+    const { action, log } = start(environment, ...flags);
+    const last = log.split("\n").at(-2)!;
+    assert.equal(action, "exit", name);
+    assert.match(last, new RegExp(`"invalid configuration","error":"(the key )?${name} `));
+    assert.doesNotMatch(last, /hunter2/);
+  }
+});
+
+test("settings that change nothing, and the patterns of public configurations, still start", () => {
+  const mixed = "http://127.0.0.1:1,https://127.0.0.1:2";
+  const cases: readonly (readonly [Record<string, string>, ...string[]])[] = [
+    [{}, file("snapshot_count: 5", "json: a", "node: 1", "managed-by: me", "cors:")],
+    [{}, file("client_cert_auth: false", "root_password_file: ''", "fast_failover: true")],
+    [
+      {},
+      file("cipher-suites: [TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256]", peerSection("ca-file: ''")),
+    ],
+    [
+      { ETCD_PEER_CERT_FILE: "other", ETCD_PEER_TRUSTED_CA_FILE: "ca" },
+      file(
+        HTTPS_PEERS,
+        peerSection("ca-file: ca, trusted-ca-file: ca, peer-client-cert-auth: true"),
+      ),
+    ],
+    [{ ETCD_BACKUP_RETENTION: "48h", ETCD_NAME: "b" }, file("name: a"), "--data-dir=d"],
+    [{ ETCD_PORT: "tcp://10.0.0.1:2379", ETCD_BACKUP_PORT: "1", ETCD_CLIENT_CA_FILE: "ca" }],
+    [{ ETCD_ROOT_PASSWORD: "a" }, "--root-password-file=p"],
+    [{ ETCD_ROOT_PASSWORD: "" }],
+    [{ ETCD_PROXY: "on", ETCD_PEER_CLIENT_CERT_AUTH: "true" }],
+    [
+      { ETCD_LISTEN_CLIENT_URLS: mixed, ETCD_ADVERTISE_CLIENT_URLS: mixed },
+      ...["--cert-file=c", "--key-file=k", "--client-cert-auth", "--trusted-ca-file=ca"],
+    ],
+  ];
+  for (const [environment, ...flags] of cases) {
+    const { action, log } = start(environment, ...flags);
+    assert.equal(action, "start", log.split("\n").at(-2));
+  }
 });

@@ -13,6 +13,7 @@ export type {
   RequestOrigin,
   Waiter,
 } from "./common/interfaces.ts";
+export { requestTimeoutMs } from "./common/limits.ts";
 export {
   type AutoCompactionPolicy,
   type Bootstrap,

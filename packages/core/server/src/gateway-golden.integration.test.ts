@@ -66,8 +66,8 @@ test("the gateway responds to the recorded scenario as etcd 3.7.1 does", {
   const directory = mkdtempSync(join(tmpdir(), "kvorum-gateway-"));
   const config = testConfig({
     dataDir: join(directory, "data"),
-    // 3.7 has no v2 API.
-    flags: ["--advertise-client-urls=http://localhost:2379", "--enable-v2=false"],
+    // 3.7 has no v2 API, and allows every origin.
+    flags: ["--advertise-client-urls=http://localhost:2379", "--enable-v2=false", "--cors=*"],
   });
   const server = await startServer(config, testLogger());
   try {

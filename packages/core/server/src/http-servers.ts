@@ -7,12 +7,14 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Clock, Timers } from "@kvorum/base";
 import type { GrpcRoutes } from "@kvorum/http2";
+import { requestTimeoutMs } from "@kvorum/member";
 import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
 import type { ServerConfig } from "./config/server-config.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { gatewayLimits } from "./gateway/limits.ts";
 import { GatewayWebSockets } from "./gateway/web-socket.ts";
 import type { AccessRules } from "./http/access-layer.ts";
+import { BrowserGuard } from "./http/browser-guard.ts";
 import { type ProcessView, respondDebugVars } from "./http/debug-vars.ts";
 import {
   clientFrontend,
@@ -46,6 +48,10 @@ export interface HttpEdgesOptions {
     | "grpcGatewayCertAuth"
     | "hostWhitelist"
     | "corsOrigins"
+    | "advertiseClientUrls"
+    | "listenClientUrls"
+    | "isV2Explicit"
+    | "electionTimeoutMs"
     | "clientTls"
   >;
   readonly buffers: HttpBuffers;
@@ -97,6 +103,7 @@ export function createHttpBuffers({
   return new HttpBuffers({
     timers,
     limitBytes: processMemoryLimit(),
+    maxWriteWaitMs: requestTimeoutMs(config.electionTimeoutMs),
     largestBodyBytes: Math.max(MAX_BODY_BYTES, maxJsonValueBytes),
     onEvicted: evictionReporter(metrics.httpEvictions, log, clock),
   });
@@ -113,6 +120,8 @@ export function createHttpEdges(options: HttpEdgesOptions): HttpServers {
   const access: AccessRules = {
     hostWhitelist: config.hostWhitelist,
     corsOrigins: config.corsOrigins,
+    browsers: new BrowserGuard(config),
+    isV2Explicit: config.isV2Explicit,
     rejectsGatewayCertificates: config.clientTls.clientCertAuth && config.enableGrpcGateway,
     trustsGatewayCertificates,
     isAuthEnabled: () => probe.isAuthEnabled(),

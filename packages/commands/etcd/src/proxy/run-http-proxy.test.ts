@@ -83,6 +83,9 @@ test("a proxy whose certificate names a user omits it when forwarding gRPC and l
     const log = Logger.create({ level: "warn", format: "json", sinks: [sink], clock: systemClock });
     const proxy = await startProxy(decision.config, log);
     try {
+      const headers = { Origin: "https://other.example" };
+      const page = await fetch(`http://127.0.0.1:${port}/v2/keys`, { headers });
+      assert.match(`${page.status} ${await page.text()}`, /^403 .*--cors/);
       const channel = await GrpcChannel.connect({ host: "127.0.0.1", port: port! });
       try {
         const limits = { timeoutMs: 30_000 };

@@ -1,11 +1,14 @@
 /** `etcd --proxy`: connects the HTTP proxy to the server's configuration, listeners and discovery. */
 
+import type { IncomingMessage } from "node:http";
 import { resolve } from "node:path";
 import { resolveSrv } from "@kvorum/client";
 import type { TlsPaths } from "@kvorum/net";
 import { PeerRequestError } from "@kvorum/peer";
 import { type RunningProxy, startHttpProxy } from "@kvorum/proxy/http";
 import {
+  accessDenial,
+  BrowserGuard,
   openClientListeners,
   registerProcessMetrics,
   type ServerConfig,
@@ -24,8 +27,26 @@ export function startProxy(config: ServerConfig, log: Logger): Promise<RunningPr
     initialPeerUrls: () => initialPeerUrls(config, log),
     listen: (maxConnections) => openClientListeners(config, log, { maxConnections }),
     isPeerRequestError: (error) => error instanceof PeerRequestError,
+    denial: accessRules(config),
     registerProcessMetrics,
   });
+}
+
+/** Applies the proxy's own --host-whitelist and --cors. It cannot know whether auth is enabled. */
+function accessRules(config: ServerConfig) {
+  const browsers = new BrowserGuard(config);
+  const isAuthEnabled = (): boolean => false;
+  const { hostWhitelist } = config;
+  const rules = { hostWhitelist, rejectsGatewayCertificates: false, isAuthEnabled };
+  return ({ headers, socket, url = "" }: Pick<IncomingMessage, "headers" | "socket" | "url">) => {
+    const isSecure = "encrypted" in socket;
+    const header = (name: string) => headers[name]?.toString();
+    const isProbe = /^\/(health|livez|readyz|version)(\?|$)/.test(url);
+    return (
+      accessDenial({ isSecure, host: headers.host ?? "", tlsCommonName: null }, url, rules) ??
+      (isProbe ? null : browsers.denial({ isSecure, header }, isAuthEnabled))
+    );
+  };
 }
 
 /** Returns the client TLS files if they include a certificate, and otherwise the peer TLS files. */

@@ -47,6 +47,8 @@ export interface HttpProxyOptions {
   readonly listen: (maxConnections: number) => Promise<HttpProxyListeners>;
   /** Distinguishes a failure of `peerRequests` from a bug. */
   readonly isPeerRequestError: (error: unknown) => error is Error;
+  /** Returns why a request is rejected, or null. A member sees only the proxy's connection. */
+  readonly denial: (request: IncomingMessage) => { status: number; text: string } | null;
   readonly registerProcessMetrics: (registry: MetricsRegistry) => void;
 }
 
@@ -96,8 +98,11 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
   const server = createServer({ keepAliveTimeout: 0, requestTimeout: 0 });
   serveRequests(server, (request, response) => {
     const [path] = (request.url ?? "/").split("?", 1);
+    const denial = options.denial(request);
     if (path === "/metrics") {
       response.writeHead(200, { "Content-Type": EXPOSITION_CONTENT_TYPE }).end(registry.expose());
+    } else if (denial !== null) {
+      respondWithError(response, denial.status, denial.text);
     } else if (settings.mode === "readonly" && request.method !== "GET") {
       response.writeHead(501, { "Content-Length": 0 }).end();
     } else if (path === "/v2/config/local/proxy") {

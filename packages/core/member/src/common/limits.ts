@@ -12,6 +12,10 @@ import { DEFAULT_MAX_MESSAGE_BYTES } from "@kvorum/raft";
  */
 export const REQUEST_TIMEOUT_BASE_MS = 5000;
 
+export function requestTimeoutMs(electionTimeoutMs: number): number {
+  return REQUEST_TIMEOUT_BASE_MS + 2 * electionTimeoutMs;
+}
+
 /**
  * The maximum size of a v2 entry. Larger entries fail with RequestTooLarge. The server checks
  * --max-request-bytes separately for v2 writes, because v2 deletes are exempt from that flag.

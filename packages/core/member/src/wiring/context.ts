@@ -3,7 +3,7 @@
 import { Scheduler, StopStack } from "@kvorum/base";
 import type { MemberRemoved } from "../cluster/self-removal.ts";
 import type { Failure } from "../common/failure.ts";
-import { flowLimits, REQUEST_TIMEOUT_BASE_MS } from "../common/limits.ts";
+import { flowLimits, requestTimeoutMs } from "../common/limits.ts";
 import type { MemberEnvironment, MemberSettings } from "../common/member-options.ts";
 import type { Disk } from "../disk/disk.ts";
 
@@ -45,7 +45,7 @@ export function createContext(dependencies: MemberDependencies) {
     failed: failure.report,
     guarded: failure.guard,
     limits: flowLimits(settings.flowLimits, environment.heap?.limitBytes),
-    requestTimeoutMs: REQUEST_TIMEOUT_BASE_MS + 2 * settings.electionTimeoutMs,
+    requestTimeoutMs: requestTimeoutMs(settings.electionTimeoutMs),
     scheduler:
       jobSliceMs === undefined ? Scheduler.of(environment) : new Scheduler(environment, jobSliceMs),
   };

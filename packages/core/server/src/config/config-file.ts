@@ -1,7 +1,7 @@
 /**
  * Reads the configuration file (docs/spec/etcd-command.md 4.3). A key is either the
  * case-insensitive name of a current or legacy flag, or a section from config-sections.ts. Unknown
- * keys are logged and ignored.
+ * keys are logged, and recorded for ineffective-settings.ts if they resemble a setting.
  *
  * A file is used instead of flags and environment variables, so its settings start from the
  * defaults.
@@ -15,6 +15,7 @@ import { applyValue, typeMismatch } from "./config-values.ts";
 import { parseYaml } from "./config-yaml.ts";
 import { type Notice, SettingsDraft } from "./draft.ts";
 import { type FlagName, type FlagTable, flagNames, isFlagName } from "./flags.ts";
+import { misspellingsOf } from "./ineffective-settings.ts";
 import { olderFlags } from "./older-flags.ts";
 
 const MAX_FILE_BYTES = 4 * 1024 * 1024;
@@ -80,12 +81,19 @@ export function parseConfigFile(text: string, extensionFlags: FlagTable = {}): S
     if (Object.hasOwn(sections, key)) readSection(draft, sections[key]!, value, [key]);
   }
   const setBySection = new Set(flagNames.filter((name) => draft.isSet(name)));
+  const meantBy = misspellingsOf([
+    ...flagNames,
+    ...Object.keys(extensionFlags),
+    ...Object.keys(sections),
+    "root-password",
+  ]);
   for (const { key, written, value } of entries) {
     if (Object.hasOwn(sections, key)) continue;
     const name = Object.hasOwn(extensionFlags, key) ? key : flagOfKey(key);
     if (name === null) {
       const known = [...flagNames, ...Object.keys(extensionFlags), ...Object.keys(sections)];
       draft.notices.push(unknownKey(written, [], known));
+      recordMisnamed(draft, written, meantBy(written), value);
       continue;
     }
     const older = olderFlags.get(name);
@@ -98,6 +106,8 @@ export function parseConfigFile(text: string, extensionFlags: FlagTable = {}): S
     if (isShadowed) {
       const fields = { key: written, "use-instead": path.join(": ") };
       draft.notices.push({ level: "warn", message: NO_EFFECT, fields });
+      const problem = `the key ${written} has no effect: remove it, or set ${path.join(": ")} instead`;
+      draft.ineffective.push({ setting, value: { written: value }, problem });
     } else if (commandLineOnly.has(name)) {
       draft.notices.push({ level: "warn", message: NO_EFFECT, fields: { key: written } });
     } else {
@@ -148,10 +158,60 @@ function readSection(
 ): void {
   for (const { key, written, value } of entriesOf(object, path.join("."), goType)) {
     const target = Object.hasOwn(keys, key) ? keys[key]! : null;
-    if (target === null) draft.notices.push(unknownKey(written, path, Object.keys(keys)));
-    else if (typeof target === "string") applyValue(draft, target, value, [...path, key].join("."));
+    if (target === null) {
+      draft.notices.push(unknownKey(written, path, Object.keys(keys)));
+      recordMisnamed(draft, [...path, written].join(": "), meantInSection(keys, written), value);
+    } else if (typeof target === "string")
+      applyValue(draft, target, value, [...path, key].join("."));
     else readSection(draft, target, value, [...path, key]);
   }
+}
+
+/** Records an unknown key if it resembles `meant`, which is a setting or a section. */
+function recordMisnamed(
+  draft: SettingsDraft,
+  key: string,
+  meant: string | null,
+  value: unknown,
+): void {
+  if (meant === null) return;
+  const add = (setting: string | null, written: unknown, name: string): void => {
+    if (setting === null) return;
+    const problem = `the key ${key} has no effect: remove it, or set ${name} instead`;
+    draft.ineffective.push({ setting, value: { written }, problem });
+  };
+  if (!Object.hasOwn(sections, meant)) {
+    const setting = meant === "root-password" ? "root-password-file" : meant;
+    add(setting, value, (key.includes(": ") && sectionPath(setting)?.join(": ")) || setting);
+  } else if (value instanceof Map) {
+    for (const entry of entriesOf(value, key, "")) {
+      add(meantInSection(sections[meant]!.keys, entry.written), entry.value, meant);
+    }
+  }
+}
+
+const sectionMatchers = new Map<Section["keys"], (written: string) => string | null>();
+
+/** Returns the setting that a key in a section probably means, or null. */
+function meantInSection(keys: Section["keys"], written: string): string | null {
+  let matcher = sectionMatchers.get(keys);
+  if (matcher === undefined) {
+    const settings = new Map<string, string>();
+    for (const [key, target] of Object.entries(keys)) {
+      if (typeof target === "string") settings.set(key, target).set(target, target);
+    }
+    const ca = settings.get("trusted-ca-file");
+    if (ca !== undefined) {
+      // The name that old releases of etcd used, and the TLS settings that have only a top-level key.
+      const crl = ca.startsWith("peer-") ? "peer-crl-file" : "client-crl-file";
+      settings.set("ca-file", ca).set("crl-file", crl);
+      for (const name of [crl, "cipher-suites", "tls-min-version"]) settings.set(name, name);
+    }
+    const meantBy = misspellingsOf([...settings.keys()]);
+    matcher = (key) => settings.get(meantBy(key) ?? "") ?? null;
+    sectionMatchers.set(keys, matcher);
+  }
+  return matcher(written);
 }
 
 /**

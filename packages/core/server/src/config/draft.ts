@@ -27,6 +27,18 @@ export interface Notice {
   readonly fields: { readonly [name: string]: string };
 }
 
+/** A setting that the user has specified, but that the member does not apply. */
+export interface IneffectiveSetting {
+  /** The setting that was meant. */
+  readonly setting: string;
+  /** As in a file or a variable, or already parsed. */
+  readonly value: { readonly written: unknown } | { readonly parsed: unknown };
+  /** The setting was read, but nothing uses it. */
+  readonly isUnusable?: boolean;
+  /** The cause and the remedy. It never contains the value, which may be a secret. */
+  readonly problem: string;
+}
+
 export class SettingsDraft {
   readonly #values: { [name: string]: unknown } = { ...initialSettings() };
   readonly #set = new Set<string>();
@@ -34,6 +46,7 @@ export class SettingsDraft {
   readonly #older = new Map<string, string>();
   /** Messages to log about how the settings were specified. */
   readonly notices: Notice[] = [];
+  readonly ineffective: IneffectiveSetting[] = [];
 
   /** The flags that extensions add. */
   readonly extensionFlags: FlagTable;

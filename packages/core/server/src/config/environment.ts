@@ -5,8 +5,9 @@
  */
 
 import { quoteText, ValueError, withoutUrlPasswords } from "@kvorum/base";
-import type { Notice, SettingsDraft } from "./draft.ts";
+import type { IneffectiveSetting, Notice, SettingsDraft } from "./draft.ts";
 import { environmentName, flagNames, secretFlags } from "./flags.ts";
+import { misspellingsOf, settingOf } from "./ineffective-settings.ts";
 import { olderFlags } from "./older-flags.ts";
 
 export interface Environment {
@@ -43,6 +44,47 @@ export function ignoredSettings(draft: SettingsDraft, environment: Environment):
     .map(environmentName)
     .filter((name) => environment[name] && !ofUnit.includes(name));
   return [...flags.filter((flag) => draft.isSet(flag)).map((flag) => `--${flag}`), ...variables];
+}
+
+/**
+ * Returns the flags and variables that are ignored because a configuration file is used.
+ * @param draft - holds only the command-line flags
+ */
+export function settingsBesideFile(
+  draft: SettingsDraft,
+  environment: Environment,
+): IneffectiveSetting[] {
+  return [...flagNames, ...Object.keys(draft.extensionFlags)].flatMap((setting) => {
+    const written = environment[environmentName(setting)];
+    if (!draft.isSet(setting) && !written) return [];
+    const [source, value] = draft.isSet(setting)
+      ? [`--${setting}`, { parsed: settingOf(draft, setting) }]
+      : [environmentName(setting), { written }];
+    const problem = `${source} is ignored because of the configuration file: remove it, or set ${setting} in the file`;
+    return [{ setting, value, problem }];
+  });
+}
+
+/** Returns the variables that misspell a flag's variable, or that another product uses for it. */
+export function misnamedVariables(
+  draft: SettingsDraft,
+  environment: Environment,
+): IneffectiveSetting[] {
+  const given = Object.entries(environment).filter(([name]) => name.startsWith("ETCD_"));
+  if (given.length === 0) return [];
+  const flags = [...flagNames, ...olderFlags.keys(), ...Object.keys(draft.extensionFlags)];
+  const meantBy = misspellingsOf(flags);
+  return given.flatMap(([name, written = ""]) => {
+    // Bitnami's image enables authentication with this variable.
+    if (name === "ETCD_ROOT_PASSWORD" && draft.settings["root-password-file"] === "") {
+      const problem = `${name} does not enable authentication: remove it, or use --root-password-file`;
+      return [{ setting: "root-password-file", value: { written }, problem }];
+    }
+    const setting = meantBy(name);
+    if (setting === null || environmentName(setting) === name) return [];
+    const problem = `${name} has no effect: remove it, or rename it to ${environmentName(setting)}`;
+    return [{ setting, value: { written }, problem }];
+  });
 }
 
 /** Applies the environment variables to a draft that already holds the command-line flags. */

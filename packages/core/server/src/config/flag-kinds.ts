@@ -112,7 +112,8 @@ export const kindParsers: { readonly [K in FlagKind]: Parser<K> } = {
  * default port from the Origin header, so only an entry without a port can match such a header.
  */
 export function parseOrigins(text: string): readonly string[] {
-  if (text === "*" || text === "") return ["*"];
+  if (text === "") return [];
+  if (text === "*") return ["*"];
   const origins: string[] = [];
   for (const part of text.split(",")) {
     const origin = parseServerUrl(part, { portOptional: true }).text;

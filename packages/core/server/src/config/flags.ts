@@ -167,7 +167,7 @@ const table = {
   "peer-skip-client-san-verification": of("Security", "boolean", false, "Skip SAN verification of peer client certificates."),
   "self-signed-cert-validity": of("Security", "uint", 1, "Validity period of generated certificates, in years."),
   "cipher-suites": of("Security", "list", [], "TLS cipher suites, by their Go names."),
-  "cors": of("Security", "origins", ["*"], "Origins allowed for CORS requests, or '*'."),
+  "cors": of("Security", "origins", [], "Origins whose web pages may use the HTTP APIs. '*' opens /v2/ and /v3/ to every page."),
   "host-whitelist": of("Security", "set", ["*"], "Host headers allowed on listeners without TLS."),
   "tls-min-version": of("Security", "text", "TLS1.2", "Minimum TLS version: TLS1.2 or TLS1.3."),
   "tls-max-version": of("Security", "text", "", "Maximum TLS version: TLS1.2, TLS1.3, or empty for the highest supported."),

@@ -25,6 +25,8 @@ interface GoldenLine {
 
 /** Lines of the recording that cannot be compared, each with the reason. */
 const notComparable: ReadonlyMap<number, string> = new Map([
+  [37, "a certificate check without an https URL prevents startup"],
+  [64, "a certificate check without an https URL prevents startup"],
   [28, "etcd panics; compared by its own test below"],
   [34, "--discovery is served"],
   [35, "the etcd command looks the members up, not the settings"],

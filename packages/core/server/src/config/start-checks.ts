@@ -7,7 +7,7 @@
 import { quoteText, ValueError } from "@kvorum/base";
 import type { Logger } from "@kvorum/telemetry";
 import { isCipherSuite } from "./cipher-suites.ts";
-import type { Notice } from "./draft.ts";
+import type { IneffectiveSetting, Notice } from "./draft.ts";
 import { parseDurationMs } from "./go-values.ts";
 import { bootstrapRejection, parseInitialCluster, type ResolveHost } from "./initial-cluster.ts";
 import type { ServerConfig } from "./server-config.ts";
@@ -69,6 +69,29 @@ export function ignoredTlsWarnings(config: ServerConfig): readonly (readonly [st
     }
   }
   return warnings;
+}
+
+/** Returns the certificate checks of each side that has no TLS listener to apply them. */
+export function unusableCertificateChecks(config: ServerConfig): IneffectiveSetting[] {
+  const unusable = (urls: readonly ServerUrl[], flag: string, settings: readonly string[]) =>
+    (urls.some(isSecureUrl) ? [] : settings).map((setting) => ({
+      setting,
+      value: { parsed: null },
+      isUnusable: true,
+      problem: `${setting} has no effect without an https URL in --${flag}: remove it, or use https`,
+    }));
+  const consulUrls = (config.extensionFlags?.["listen-consul-urls"] ?? []) as readonly ServerUrl[];
+  const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, listenPeerUrls } = config;
+  const clientUrls = [listenClientUrls, listenClientHttpUrls, listenMetricsUrls, consulUrls].flat();
+  const checks = (side: string) =>
+    ["crl-file", "cert-allowed-cn", "cert-allowed-hostname"].map((name) => `${side}-${name}`);
+  // A proxy has no peer listener.
+  const peerChecks =
+    config.proxy.mode === "off" ? ["peer-client-cert-auth", ...checks("peer")] : [];
+  return [
+    ...unusable(clientUrls, "listen-client-urls", ["client-cert-auth", ...checks("client")]),
+    ...unusable(listenPeerUrls, "listen-peer-urls", peerChecks),
+  ];
 }
 
 /** The parsed value of --auto-compaction-retention. Null stands for no auto-compaction. */

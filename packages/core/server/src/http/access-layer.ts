@@ -1,10 +1,11 @@
 /**
  * Steps applied to every request on a client listener before routing: the legacy path prefix, the
- * host whitelist, rejection of client certificates at the gateway, CORS and OPTIONS.
+ * host whitelist, rejection of client certificates at the gateway, the browser guard and CORS.
  * docs/spec/http.md 2. These steps do not apply to metrics and peer listeners.
  */
 
 import { gatewayCertificateUser } from "../auth/identity.ts";
+import type { BrowserGuard, BrowserRequest, Rejection } from "./browser-guard.ts";
 import type { HttpExchange } from "./exchange.ts";
 import { plainError } from "./plain-response.ts";
 import type { RouteOptions } from "./route-table.ts";
@@ -12,8 +13,11 @@ import type { RouteOptions } from "./route-table.ts";
 export interface AccessRules {
   /** Allowed Host header values on plaintext connections. `*` or an empty list allows all. */
   readonly hostWhitelist: readonly string[];
-  /** Allowed origins, as browsers send them. `*` or an empty list allows all. */
+  /** Allowed origins, as browsers send them. `*` allows all. */
   readonly corsOrigins: readonly string[];
+  readonly browsers: BrowserGuard;
+  /** True if v3 auth does not protect the v2 API. */
+  readonly isV2Explicit: boolean;
   /** True if both --client-cert-auth and the gateway are enabled. */
   readonly rejectsGatewayCertificates: boolean;
   /** Exempts the requests whose certificate the gateway accepts as a user. Off by default. */
@@ -33,11 +37,6 @@ export interface Applicant {
   readonly tlsCommonName: string | null;
 }
 
-export interface Rejection {
-  readonly status: number;
-  readonly text: string;
-}
-
 /** Rewrites the legacy `/v3beta/` prefix to `/v3/`. */
 export function currentPath(sentPath: string): string {
   return sentPath.startsWith(OLD_GATEWAY_PREFIX)
@@ -51,7 +50,7 @@ export function currentPath(sentPath: string): string {
 export function accessDenial(
   applicant: Applicant,
   path: string,
-  rules: AccessRules,
+  rules: Omit<AccessRules, "browsers" | "corsOrigins" | "isV2Explicit">,
 ): Rejection | null {
   if (!applicant.isSecure) {
     const host = hostOf(applicant.host);
@@ -65,6 +64,20 @@ export function accessDenial(
     applicant.tlsCommonName !== null &&
     rules.isAuthEnabled();
   return isRejected ? { status: 400, text: COMMON_NAME_IGNORED } : null;
+}
+
+/** Monitoring services may send a browser's User-Agent, and these routes reveal no key. */
+const MONITORING_PATHS: ReadonlySet<string> = new Set(["/metrics", "/version"]);
+
+/** Returns why a web page may not use one of etcd's routes, or null. */
+export function browserDenial(
+  request: BrowserRequest,
+  path: string,
+  rules: AccessRules,
+): Rejection | null {
+  const needsLogin = (): boolean =>
+    rules.isAuthEnabled() && (!rules.isV2Explicit || path.startsWith(GATEWAY_PREFIX));
+  return MONITORING_PATHS.has(path) ? null : rules.browsers.denial(request, needsLogin);
 }
 
 const COMMON_NAME_IGNORED =
@@ -114,7 +127,7 @@ against DNS rebinding attacks from web pages (CVE-2018-5702).
 
 export function setCorsHeaders(exchange: HttpExchange, origins: readonly string[]): void {
   let allowed: string | undefined;
-  if (origins.length === 0 || origins.includes("*")) {
+  if (origins.includes("*")) {
     allowed = "*";
   } else {
     const origin = exchange.header("origin");

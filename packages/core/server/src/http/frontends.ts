@@ -6,6 +6,7 @@ import {
   type AccessRules,
   accessDenial,
   admit,
+  browserDenial,
   currentPath,
   setCorsHeaders,
 } from "./access-layer.ts";
@@ -14,7 +15,7 @@ import type { HealthEndpoints } from "./health.ts";
 import type { MemberProbe } from "./member-probe.ts";
 import type { MetricsEndpoint } from "./metrics-endpoint.ts";
 import { isSecured, peerCommonName } from "./node-exchange.ts";
-import { badRequest, notFound, redirect } from "./plain-response.ts";
+import { badRequest, notFound, plainError, redirect } from "./plain-response.ts";
 import { cleanPath, parseTarget, type RequestPath } from "./request-path.ts";
 import type { RouteHandler, RouteTable } from "./route-table.ts";
 import { respondVersion } from "./version-response.ts";
@@ -44,8 +45,11 @@ export function clientFrontend({ access, health, routes }: ClientFrontendOptions
     const cleaned = cleanPath(path);
     if (exchange.method === "OPTIONS") exchange.respond(200, "");
     else if (cleaned !== path) redirect(exchange, cleaned, query);
-    else if (route !== undefined) route.handler(exchange, path, query);
-    else if (routes.lacksTrailingSlash(path)) redirect(exchange, `${path}/`, query);
+    else if (route !== undefined) {
+      const denial = browserDenial(exchange, path, access);
+      if (denial === null) route.handler(exchange, path, query);
+      else plainError(exchange, denial.status, denial.text);
+    } else if (routes.lacksTrailingSlash(path)) redirect(exchange, `${path}/`, query);
     else if (!health.handle(exchange, path, query)) notFound(exchange);
   };
 }
@@ -80,6 +84,9 @@ export function clientUpgrade(
       tlsCommonName: peerCommonName(request),
     };
     if (accessDenial(applicant, path, access) !== null) return false;
+    const header = (name: string) => request.headers[name]?.toString();
+    if (browserDenial({ isSecure: applicant.isSecure, header }, path, access) !== null)
+      return false;
     webSockets.accept(request, socket, head, (exchange) => gateway(exchange, path, target.query));
     return true;
   };

@@ -29,6 +29,7 @@ export interface HttpBuffersOptions {
   readonly limitBytes?: number;
   /** The largest body that any API accepts. */
   readonly largestBodyBytes?: number;
+  readonly maxWriteWaitMs?: number;
   readonly onEvicted?: EvictionListener;
 }
 
@@ -41,6 +42,11 @@ export class HttpBuffers {
   readonly maxPages: number;
   /** The memory in which the gateway may join responses into single chunks. */
   readonly maxJoinedBytes: number;
+  /**
+   * How long a request that may write can wait for memory or a slot. By then its client may have
+   * sent a newer write, and a proxy may hide that it has disconnected. By default, there is no limit.
+   */
+  readonly maxWriteWaitMs: number;
   readonly #maxCeilingBytes: number;
   readonly #onEvicted: EvictionListener | undefined;
 
@@ -48,6 +54,7 @@ export class HttpBuffers {
     timers,
     limitBytes = Infinity,
     largestBodyBytes = 0,
+    maxWriteWaitMs = Infinity,
     onEvicted,
   }: HttpBuffersOptions) {
     const ceilingBytes = Math.max(CEILING_SHARE * limitBytes, 2 * largestBodyBytes);
@@ -63,6 +70,7 @@ export class HttpBuffers {
     this.maxPages = Math.ceil(limitBytes / MEMORY_PER_PAGE_BYTES);
     this.#maxCeilingBytes = ceilingBytes;
     this.maxJoinedBytes = RESPONSE_BUDGET_SHARE * limitBytes;
+    this.maxWriteWaitMs = maxWriteWaitMs;
     this.#onEvicted = onEvicted;
     this.waitingUploads = this.createCeiling("request", WAITING_UPLOADS_SHARE * limitBytes);
   }

@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { after, before, beforeEach, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { FakeProbe, Harness, type HarnessResponse, headerOf } from "../testing/gateway-harness.ts";
-import { type AccessRules, accessDenial } from "./access-layer.ts";
+import { accessDenial } from "./access-layer.ts";
 import { NodeExchange } from "./node-exchange.ts";
 import { cleanPath, parseTarget, pathBytesOf } from "./request-path.ts";
 
@@ -322,10 +322,48 @@ test("the host whitelist rejects other hosts with 421 on plaintext connections",
   }
 });
 
+test("without --cors, no other site's page can use etcd's APIs, and other clients can", async () => {
+  const own = await Harness.start({ corsOrigins: [], isV2Explicit: true });
+  try {
+    own.httpRoutes.add("/v2/", (exchange) => exchange.respond(200, ""));
+    const browser = { "User-Agent": "Mozilla/5.0 (X11; Linux)" };
+    const rebound = { Host: "other.example:2379" };
+    const cases: readonly (readonly [Record<string, string>, number | null])[] = [
+      [{ Host: "localhost", Origin: "https://other.example" }, 403],
+      [{ Host: "localhost", Origin: "null" }, 403],
+      [{ Host: "localhost", Origin: "http://localhost", "Sec-Fetch-Site": "cross-site" }, 403],
+      [{ ...rebound, Origin: "http://other.example:2379" }, 421],
+      [{ ...rebound, ...browser }, 421],
+      [{ Host: "localhost:1", Origin: "http://localhost:1", ...browser }, null],
+      [{ ...rebound, "User-Agent": "Patroni/4.0" }, null],
+      [{ ...rebound, "User-Agent": "Mozilla/5.0 (Windows NT) WindowsPowerShell/5.1" }, null],
+    ];
+    const upgrade = {
+      Connection: "Upgrade, close",
+      Upgrade: "websocket",
+      "Sec-WebSocket-Version": "13",
+      "Sec-WebSocket-Key": "dGhlIHNhbXBsZSBub25jZQ==",
+    };
+    for (const [headers, status] of cases) {
+      const response = await own.get("/v2/keys", headers);
+      assert.equal(response.status, status ?? 200, JSON.stringify(headers));
+      assert.equal(headerOf(response, "access-control-allow-origin"), undefined);
+      assert.equal((await own.get("/version", headers)).status, 200);
+      if (status === null) continue;
+      assert.equal((await own.get("/v3beta/kv/range", headers)).status, status);
+      assert.equal((await own.get("/v3/watch", { ...headers, ...upgrade })).status, status);
+    }
+    own.probe.isAuthEnabled = () => true;
+    assert.equal((await own.get("/v2/keys", { ...rebound, ...browser })).status, 421);
+    assert.notEqual((await own.get("/v3/kv/range", { ...rebound, ...browser })).status, 421);
+  } finally {
+    await own.stop();
+  }
+});
+
 test("accessDenial() skips the host check on TLS, and rejects a common name only on gateway paths", () => {
-  const rules: AccessRules = {
+  const rules = {
     hostWhitelist: ["good"],
-    corsOrigins: ["*"],
     rejectsGatewayCertificates: true,
     isAuthEnabled: () => true,
   };

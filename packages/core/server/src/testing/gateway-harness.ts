@@ -134,6 +134,10 @@ export class Harness {
       grpcGatewayCertAuth: false,
       hostWhitelist: ["*"],
       corsOrigins: ["*"],
+      advertiseClientUrls: [],
+      listenClientUrls: [],
+      isV2Explicit: false,
+      electionTimeoutMs: 1000,
       clientTls: { clientCertAuth: false } as ServerConfig["clientTls"],
     };
     this.edges = createHttpEdges({

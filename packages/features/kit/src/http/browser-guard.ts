@@ -1,16 +1,18 @@
 /**
- * Prevents web pages on other origins from accessing a member through a visitor's browser, whether
- * by CORS, cross-site request forgery or DNS rebinding. etcd's defaults allow all three, but these
- * routes do not.
+ * The browser rules of the APIs that Kvorum adds. They are stricter than those of etcd's APIs:
+ * `--cors=*` allows no origin, and every client's Host header is checked.
  */
 
-import { isIP } from "node:net";
-import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
+import {
+  BrowserGuard,
+  type ExtensionHost,
+  FOREIGN_ORIGIN,
+  type HttpExchange,
+  isSameOrigin,
+  originHost,
+} from "@kvorum/server-core/extension";
 import { Problem } from "../problems.ts";
 import { TOKEN_HEADER } from "./credentials.ts";
-
-/** Suffixes that no attacker can register in public DNS. */
-const PRIVATE_SUFFIX = /\.(localhost|local|internal|svc)$/;
 
 /** The headers that a page from an origin in `--cors` may send and read, separated by commas. */
 export interface CorsHeaders {
@@ -28,20 +30,17 @@ export function setSafetyHeaders(exchange: HttpExchange): void {
   exchange.setHeader("Cache-Control", "no-store, no-transform");
 }
 
-export class BrowserGuard {
+export class StrictBrowserGuard {
   readonly #host: Pick<ExtensionHost, "replica">;
   readonly #headers: CorsHeaders;
   readonly #origins: ReadonlySet<string>;
-  readonly #hostNames: ReadonlySet<string>;
-  #lastAllowedHost: string | null = null;
+  readonly #guard: BrowserGuard;
 
   constructor(host: Pick<ExtensionHost, "config" | "replica">, headers: CorsHeaders) {
-    const { advertiseClientUrls, corsOrigins, hostWhitelist, listenClientUrls } = host.config;
     this.#host = host;
     this.#headers = headers;
-    this.#origins = new Set(corsOrigins.filter((origin) => origin !== "*"));
-    const ownNames = [...advertiseClientUrls, ...listenClientUrls].map((url) => url.hostname);
-    this.#hostNames = new Set([...hostWhitelist, ...ownNames].map((name) => name.toLowerCase()));
+    this.#origins = new Set(host.config.corsOrigins.filter((origin) => origin !== "*"));
+    this.#guard = new BrowserGuard(host.config);
   }
 
   /** Sets the CORS headers. @throws Problem UnknownHost, ForeignOrigin */
@@ -55,26 +54,17 @@ export class BrowserGuard {
       exchange.setHeader("Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, DELETE");
       exchange.setHeader("Access-Control-Expose-Headers", this.#headers.exposed);
     }
-    const host = (exchange.header("host") ?? "").toLowerCase();
-    this.#checkHost(exchange, host);
+    this.#checkHost(exchange, exchange.header("host") ?? "");
     if (isNamedOrigin || exchange.method === "GET" || exchange.method === "HEAD") return;
     const site = exchange.header("sec-fetch-site");
-    const originHost = origin?.toLowerCase().replace(/^https?:\/\//, "") ?? host;
     // Over plain HTTP, browsers send no Sec-Fetch-Site, and a reverse proxy may have replaced Host.
     // A page on another origin cannot send the token header, because its preflight request fails.
     // That leaves DNS rebinding, so the page's host name is checked like a Host header.
     if (site === undefined && exchange.header(TOKEN_HEADER) !== undefined) {
-      this.#checkHost(exchange, originHost);
+      this.#checkHost(exchange, originHost(exchange));
       return;
     }
-    const isSameOrigin =
-      site === undefined ? originHost === host : site === "same-origin" || site === "none";
-    if (!isSameOrigin) {
-      throw new Problem(
-        "ForeignOrigin",
-        "requests from pages on other origins are rejected unless --cors names the origin",
-      );
-    }
+    if (!isSameOrigin(exchange)) throw new Problem("ForeignOrigin", FOREIGN_ORIGIN);
   }
 
   /**
@@ -82,17 +72,8 @@ export class BrowserGuard {
    * Origin header after DNS rebinding.
    */
   #checkHost(exchange: HttpExchange, host: string): void {
-    if (host === this.#lastAllowedHost) return;
     if (exchange.isSecure || this.#host.replica.isAuthEnabled) return;
-    const name = host.replace(/:\d*$/, "").replace(/^\[(.*)]$/, "$1");
-    const isSafe = !name.includes(".") || isIP(name) !== 0 || PRIVATE_SUFFIX.test(name);
-    if (isSafe || this.#hostNames.has(name)) {
-      this.#lastAllowedHost = host;
-      return;
-    }
-    throw new Problem(
-      "UnknownHost",
-      `host ${JSON.stringify(name)} is not allowed without TLS or auth; add it to --host-whitelist`,
-    );
+    const denial = this.#guard.hostDenial(host);
+    if (denial !== null) throw new Problem("UnknownHost", denial);
   }
 }

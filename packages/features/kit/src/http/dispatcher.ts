@@ -9,7 +9,7 @@ import { type Caller, Calls } from "../calls/calls.ts";
 import { requireRoot } from "../calls/read-view.ts";
 import { Problem } from "../problems.ts";
 import { auditProblem, auditRequest, principalOf } from "./auditing.ts";
-import { BrowserGuard, type CorsHeaders, setSafetyHeaders } from "./browser-guard.ts";
+import { type CorsHeaders, StrictBrowserGuard, setSafetyHeaders } from "./browser-guard.ts";
 import { ExchangeSender } from "./exchange-sender.ts";
 import type { AuditedAction } from "./http-auditor.ts";
 import { ResponseOutput, SharedOutputBudget } from "./output.ts";
@@ -81,7 +81,7 @@ export interface Served<Reply extends AnyReply> {
 export class Dispatcher<Reply extends AnyReply> {
   readonly #host: ExtensionHost;
   readonly #protocol: HttpProtocol<Reply>;
-  readonly #guard: BrowserGuard;
+  readonly #guard: StrictBrowserGuard;
   readonly #bodies: BodyReading;
   readonly #budget: SharedOutputBudget;
   readonly #longLived = new Set<Calls>();
@@ -89,7 +89,7 @@ export class Dispatcher<Reply extends AnyReply> {
   constructor(host: ExtensionHost, protocol: HttpProtocol<Reply>) {
     this.#host = host;
     this.#protocol = protocol;
-    this.#guard = new BrowserGuard(host, protocol.corsHeaders);
+    this.#guard = new StrictBrowserGuard(host, protocol.corsHeaders);
     this.#bodies = new BodyReading(host.timers, host.httpBuffers);
     this.#budget = new SharedOutputBudget(host, protocol.maxUnsentBytes, host.httpBuffers);
     host.stopping.addEventListener("abort", () => {

@@ -39,6 +39,23 @@ test("a write that has waited for a page slot does not run if its client has lef
   assert.deepEqual([...new Set(others)], ["ran"]);
 });
 
+test("a write does not run if it has waited for longer than the request timeout", async () => {
+  const time = new FakeTime();
+  const buffers = new HttpBuffers({ timers: time, maxWriteWaitMs: 7000 });
+  const shared = new SharedOutputBudget({ clock: time, timers: time }, 1000, buffers);
+  const transact = () => {
+    const exchange = { mayHaveLeft: false, onGone() {}, setHeader() {} };
+    const { budget } = new ResponseOutput(exchange as unknown as HttpExchange, shared);
+    const shape = { reads: [], writes: true, bodyBytes: 0 };
+    return budget.withTransactionSlot(null as never, shape, async () => "ran").catch(String);
+  };
+  const running = Array.from({ length: MAX_CONCURRENT_PAGES }, transact);
+  const old = transact();
+  time.advance(7001);
+  assert.deepEqual([...new Set(await Promise.all([...running, transact()]))], ["ran"]);
+  assert.match(await old, /request timeout/);
+});
+
 test("large responses are encoded one at a time", async () => {
   const time = new FakeTime();
   const shared = new SharedOutputBudget({ clock: time, timers: time }, 1000);

@@ -87,7 +87,10 @@ function posixInvocation(command: Command, env: Variables): Invocation {
 /** Escapes a string for `printf %b`, if it has bytes that are not UTF-8. */
 function escapeBytes(text: string): string {
   if (!RAW_BYTE.test(text)) return text;
-  return text.replace(/[\\\udc80-\udcff]/gu, (one) => `\\0${(one.charCodeAt(0) & 0xff).toString(8)}`);
+  return text.replace(
+    /[\\\udc80-\udcff]/gu,
+    (one) => `\\0${(one.charCodeAt(0) & 0xff).toString(8)}`,
+  );
 }
 
 /**
