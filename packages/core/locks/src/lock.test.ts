@@ -92,7 +92,7 @@ test("a waiter neither claims nor withdraws a key that was recreated under its n
 test("foreign keys under the name neither block the lock nor hide its holder", async () => {
   const { store, acquired, lock } = setUp();
   store.put("jobs/0");
-  store.put("jobs/config", "", 9n);
+  store.put("jobs/config");
   store.put("jobs/nested/8", "", 8n);
   await lock(1n);
   for (let i = 0; i < 25; i++) store.put(`jobs/item-${i}`);
