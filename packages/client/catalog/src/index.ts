@@ -13,6 +13,7 @@ export * from "./model/keys.ts";
 export * from "./model/limits.ts";
 export * from "./model/listing.ts";
 export * from "./model/records.ts";
+export * from "./model/saved-drain.ts";
 export * from "./model/secrets.ts";
 export * from "./reports/reports.ts";
 export * from "./view/catalog-view.ts";

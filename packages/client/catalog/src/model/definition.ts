@@ -43,6 +43,8 @@ export interface Definition {
   /** Turns off flap damping. */
   readonly ignoresFlapping?: boolean;
   readonly drain: Drain | null;
+  /** Identifies the registration or the agent's installation that holds the lease. */
+  readonly owner?: string;
   /**
    * Opaque data that the catalog stores but does not interpret, such as unused fields of a Consul
    * registration.
@@ -51,7 +53,7 @@ export interface Definition {
 }
 
 export type DefinitionInput = Pick<Definition, "address"> &
-  Partial<Omit<Definition, "checks" | "drain" | "isCheckedByAgent">> & {
+  Partial<Omit<Definition, "checks" | "drain" | "isCheckedByAgent" | "owner">> & {
     readonly checks?: readonly CheckInput[];
   };
 
@@ -104,6 +106,7 @@ export function decodeDefinition(text: string): Definition {
   const definition = {
     ...readFields(fields, false, fields.flag("isCheckedByAgent")),
     drain: drain === undefined ? null : readDrain(drain),
+    ...unlessZero({ owner: fields.text("owner", "") }),
   };
   // Reject a definition whose listing would be too large to read back, because the checker would
   // rewrite that listing forever.

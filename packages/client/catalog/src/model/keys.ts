@@ -71,6 +71,11 @@ export function healthKey(name: InstanceName): string {
   return `${instancePrefix(name)}health`;
 }
 
+/** The copy of a leased instance's drain; see `SavedDrain`. Views ignore this key. */
+export function savedDrainKey(name: InstanceName): string {
+  return `${instancePrefix(name)}drain`;
+}
+
 export function beatKey(name: InstanceName, check: string): string {
   return `${instancePrefix(name)}beat/${check}`;
 }

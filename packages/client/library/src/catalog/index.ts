@@ -1,5 +1,5 @@
 /** `@kvorum/library/catalog`: access to the service catalog for the extensions and commands. Not public. */
 export { CatalogFollower } from "./catalog-follower.ts";
 export { CatalogWriter } from "./catalog-writer.ts";
-export { readCheckers, unlessDenied } from "./lenient-reads.ts";
+export { readCheckers, tryDecode, unlessDenied } from "./lenient-reads.ts";
 export { catalogPrefixes, readCatalog } from "./read-catalog.ts";

@@ -72,3 +72,20 @@ test("after a failed renew(), a registration can be updated, and close() unlists
   await registration.close();
   assert.deepEqual([etcd.keys, etcd.leases.size], [[], 0]);
 });
+
+test("a registration that has lost its lease does not replace its successor", async () => {
+  const etcd = new SmallEtcd();
+  const register = (address: string) =>
+    new ServiceRegistry(etcd.connect().store).register("web", { address }, { id: "1", checks: [] });
+  const reader = new ServiceRegistry(etcd.connect().store);
+  const addresses = async () => (await reader.instances("web")).map(({ address }) => address);
+  await register("old:1");
+  const [oldLease] = etcd.leases.keys();
+  const successor = await register("new:1");
+  etcd.endLease(oldLease!);
+  await etcd.time.advanceSettled(30_000);
+  assert.deepEqual([await addresses(), etcd.leases.size], [["new:1"], 1]);
+  await successor.close();
+  await etcd.time.advanceSettled(10_000);
+  assert.deepEqual(await addresses(), ["old:1"]);
+});

@@ -16,6 +16,7 @@ const MESH_FIELD = /^(?:connect|proxy|kind)$/i;
 export interface ConsulFile extends AddressSettings {
   readonly path: string;
   readonly nodeName: string;
+  readonly dataDir: string;
   readonly metadata: Readonly<Record<string, string>>;
   /** The services and checks have the format of the HTTP API. */
   readonly services: readonly unknown[];
@@ -30,9 +31,9 @@ export function parseConsulFile(path: string, text: string): ConsulFile {
   const isJson = path.endsWith(".json") || /^\s*\{/.test(text);
   const content = isJson && text.trim() !== "" ? parseJson(text) : parseHcl(text);
   if (!isObject(content)) throw invalid("the file must have fields such as service or services");
-  const { services, checks, node_name, node_meta, advertise_addr, bind_addr, ...rest } =
+  const { services, checks, node_name, node_meta, advertise_addr, bind_addr, data_dir, ...rest } =
     readBlock(content);
-  const fields = new Fields({ node_name, node_meta, advertise_addr, bind_addr }, "");
+  const fields = new Fields({ node_name, node_meta, advertise_addr, bind_addr, data_dir }, "");
   const mesh = Object.keys(rest).filter((name) => MESH_SETTING.test(name));
   const others = Object.keys(rest).filter((name) => !mesh.includes(name));
   const notices: string[] = [];
@@ -40,6 +41,7 @@ export function parseConsulFile(path: string, text: string): ConsulFile {
   return {
     path,
     nodeName: fields.text("node_name", ""),
+    dataDir: fields.text("data_dir", ""),
     advertise: fields.text("advertise_addr", ""),
     bind: fields.text("bind_addr", ""),
     metadata: fields.textMap("node_meta"),

@@ -18,6 +18,7 @@ import {
 import { withConsulServices } from "./consul-config.ts";
 import { type ConsulFile, parseConsulFile } from "./consul-file.ts";
 import { chooseAddress, hostAddresses } from "./host-address.ts";
+import { installationId } from "./installation-id.ts";
 import type { Log } from "./retry.ts";
 
 export function readFile<Result>(path: string, parse: (bytes: Buffer) => Result): Result {
@@ -37,6 +38,8 @@ function withPath<Result>(path: string, read: () => Result): Result {
 }
 
 export interface LoadedConfig extends AgentConfig {
+  /** The owner of the node's instances. Empty if there is no node. */
+  readonly owner: string;
   /** Reads the files again. The node keeps its name and its address. */
   reread(): NodeConfig | null;
 }
@@ -63,7 +66,9 @@ export function readConfig({ flags }: Session, log: Log): LoadedConfig {
       log("changes to imports take effect after a restart");
     return node;
   };
-  return { ...config, reread };
+  const dataDir = files.findLast((file) => file.dataDir !== "")?.dataDir ?? "";
+  const owner = config.node === null ? "" : installationId(config.node.name, dataDir, log);
+  return { ...config, owner, reread };
 }
 
 function combine(

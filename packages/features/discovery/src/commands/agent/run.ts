@@ -27,8 +27,8 @@ export const run = defineCatalogRun(
 
     const local = await session.lazyEtcd();
     const remotes = await Promise.all(imports.map((one) => connectRemote(session, one)));
-    const agent =
-      config.node && new NodeAgent(local, config.node, flags.string("catalog-prefix"), log);
+    const prefix = flags.string("catalog-prefix");
+    const agent = config.node && new NodeAgent(local, config.node, config.owner, prefix, log);
     const reload = () => reloadFiles(config, agent, log);
     const stop = new AbortController();
     const control = { reload, leave: () => stop.abort() };

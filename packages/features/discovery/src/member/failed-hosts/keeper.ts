@@ -11,6 +11,7 @@ import { localClient } from "@kvorum/feature-kit/local-client";
 import type { Etcd } from "@kvorum/library";
 import { type ExtensionHost, SharedKey } from "@kvorum/server-core/extension";
 import { Wakeup } from "../../wakeup.ts";
+import { sweepPeriodically } from "../leftover-keys.ts";
 import { type RetentionWrite, retentionWrites } from "./retention.ts";
 
 const RETRY_INTERVAL_MS = 2000;
@@ -19,13 +20,14 @@ const EXPIRY_CHECK_INTERVAL_MS = 60_000;
 const BATCH_WRITES = 256;
 const KEEPER = new SharedKey<FailedHostKeeper>("failed host keeper");
 
-/** Starts the member's keeper, unless another extension has. */
+/** Starts the member's keeper and its sweep of leftover keys, unless another extension has. */
 export function keepFailedHosts(
   host: Omit<ExtensionHost, "flags" | "isSet">,
   view: CatalogView,
 ): void {
   if (host.provided(KEEPER).length > 0) return;
-  const keeper = new FailedHostKeeper(view, localClient(host, "system"), {
+  const etcd = localClient(host, "system");
+  const keeper = new FailedHostKeeper(view, etcd, {
     clock: host.clock,
     timers: host.timers,
     canWrite: () => !host.replica.status().isLearner,
@@ -37,6 +39,7 @@ export function keepFailedHosts(
   });
   host.provide(KEEPER, keeper);
   host.run("retain failed hosts", () => keeper.run(host.stopping));
+  host.run("delete leftover catalog keys", () => sweepPeriodically(host, etcd));
 }
 
 export interface KeeperPorts {
