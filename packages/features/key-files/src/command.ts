@@ -57,11 +57,9 @@ export const importCommand: Command = {
       "check",
       `exit with 0 if the cluster matches the source, and with ${DIFFERS_EXIT_CODE} if it differs`,
     ),
-    bool(
-      "show-secrets",
-      "show the values that look like secrets, and those of .env files and Kubernetes volumes",
-    ),
-    bool("no-values", "show only the keys in the plan"),
+    bool("show-secrets", "print the old and new values in the plan, instead of their sizes"),
+    bool("mask-secrets", "print no values, even with --show-secrets"),
+    bool("no-values", "print neither values nor sizes, even with --show-secrets"),
     int(
       "plan-revision",
       "treat changes after this revision as conflicts; by default the current one",

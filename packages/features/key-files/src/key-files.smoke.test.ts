@@ -96,7 +96,10 @@ test("an edited export is planned, applied, checked and undone, without showing 
   assert.equal(stdout, "old: 1\npassword: hunter1\nsame: '007'\n");
   const line = `import ${save("a.yaml", stdout.replace("old", "new").replace("r1", "r2"))} --prefix app/ --prune`;
   const plan = await kvorum(line);
-  assert.match(plan.stdout, /create app\/new\n {2}\+1\n.*1 to update, 1 to create, 1 to delete/s);
+  assert.match(
+    plan.stdout,
+    /create app\/new\n {2}\(1 byte\)\n.*1 to update, 1 to create, 1 to delete/s,
+  );
   assert.match((await kvorum(`${line} --show-secrets`)).stdout, /-hunter1\n {2}\+hunter2/);
   assert.deepEqual([(await kvorum(`${line} --check`)).exit, await state()], [7, before]);
   const applied = await follow(plan.stdout);
@@ -117,7 +120,6 @@ test("an edited export is planned, applied, checked and undone, without showing 
     JSON.stringify([plan, applied, undone, await follow(undone.stdout)]),
     /hunter/,
   );
-  assert.match((await kvorum("revert app/password --revision 5")).stdout, /hunter/);
 });
 
 test("a change of a key or of the source after the plan prevents every write", async (t) => {
@@ -304,11 +306,11 @@ test("the printed command reads the source as the plan did", async (t) => {
   assert.deepEqual(await state(), { "a/.env": "1", c: "" });
 });
 
-test("a plan skips an entry that had a lease, and masks a deleted secret", async (t) => {
+test("a plan skips an entry that had a lease, and shows the size of a deleted value", async (t) => {
   const { kvorum } = await start(t, { "a/password": "hunter" });
   const input = '[{"key":"lock","value":"","lease":"7"}]';
   const { stdout } = await kvorum("import - --prefix a/ --prune", input);
-  assert.match(stdout, /skip .*lease.* a\/lock\ndelete a\/password\n.*masked/);
+  assert.match(stdout, /skip .*lease.* a\/lock\ndelete a\/password\n {2}\(6 bytes\)/);
 });
 
 test("a whole or flattened file is planned, applied, checked and undone", async (t) => {
@@ -392,11 +394,12 @@ test("a large import stops at a conflict, but not at a key that has the wanted v
   }
 });
 
-test("a plan masks a secret inside the old or new value, and shortens a long value", async (t) => {
-  const { kvorum } = await start(t, { a: "redis://:hunter@db", b: "hunter" });
-  const input = JSON.stringify({ a: "hunter", b: "password=hunter", c: "x\n".repeat(99) });
-  const { stdout } = await kvorum("import -", input);
-  assert.doesNotMatch(stdout, /hunter/);
+test("a plan shortens a long value", async (t) => {
+  const { kvorum } = await start(t);
+  const { stdout } = await kvorum(
+    "import - --show-secrets",
+    JSON.stringify({ c: "x\n".repeat(99) }),
+  );
   assert.match(stdout, /create c\n( {2}\+x\n){40} {2}\(60 more lines\)/);
 });
 
@@ -411,43 +414,25 @@ test("an export that SIGHUP or SIGQUIT interrupts is rejected", async (t) => {
   }
 });
 
-test("a source of secrets shows no old or new value, and neither does its undo", async (t) => {
-  const { root, kvorum, follow, save } = await start(t, { "a/k": "hunter1", "a/old": "hunter0" });
-  save("mount/..1/k", "hunter2");
-  symlinkSync("..1", `${root}/mount/..data`);
-  symlinkSync("..data/k", `${root}/mount/k`);
-  const manifest = save("m.yaml", "kind: Secret\nstringData: {k: hunter2}");
-  for (const source of [
-    save(".env.local", "k=hunter2"),
-    `${root}/.env.local --as-key k`,
-    "- --format env",
-    `${root}/mount`,
-    `${root}/mount/..data`,
-    `${root}/mount/k --as-key k`,
-    `${manifest} --flatten`,
-    `${manifest} --as-key k`,
-    `${save("list.yaml", "kind: List\nitems: [{kind: Secret, data: {k: hunter2}}]")} --flatten`,
-  ]) {
-    const line = `import ${source} --prefix a/ --prune`;
-    assert.match(
-      (await kvorum(`${line} --show-secrets`, "k=hunter2")).stdout,
-      /hunter2.*hunter0/s,
-      source,
-    );
-    const applied = await follow((await kvorum(line, "k=hunter2")).stdout, "k=hunter2");
-    const undone = await follow(applied.stdout);
-    assert.deepEqual([applied.exit, undone.exit], [0, 0], source);
-    assert.doesNotMatch(applied.stdout + undone.stdout, /hunter/, source);
-  }
-});
-
-test("a flattened value is masked by its old or new name", async (t) => {
-  const { kvorum } = await start(t);
-  const [secret, plain] = ["- {value: hunter, name: DB_PASS}\n", "- {name: MODE, value: blue}\n"];
-  for (const input of [secret + plain, plain + secret + plain, plain]) {
-    const { stdout } = await kvorum("import - --flatten --prefix a/ --prune --apply", input);
-    assert.match(stdout, /blue.*kvorum revert .*--no-values/s);
-    assert.doesNotMatch(stdout, /hunter/);
+test("only --show-secrets prints values, and no printed command repeats it", async (t) => {
+  const { kvorum, follow, put } = await start(t, { "a/color": "hunter1" });
+  await put("a/color", "hunter22");
+  const input = "color: hunter333";
+  for (const line of ["import - --prefix a/", "revert a/color --revision 2"]) {
+    const plan = await kvorum(line, input);
+    assert.match(plan.stdout, /\(8 bytes -> \d bytes\)\nPlan: .*\n.*--show-secrets\.\n/);
+    const outputs = [plan, await kvorum(`${line} -w json`, input)];
+    for (const flag of ["--no-values", "--mask-secrets"])
+      for (const flags of [`${flag} --show-secrets`, `--show-secrets ${flag}`])
+        outputs.push(await kvorum(`${line} ${flags}`, input));
+    const shown = await kvorum(`${line} --show-secrets`, input);
+    assert.match(shown.stdout, /-hunter22\n {2}\+hunter/);
+    const applied = await follow(shown.stdout, input);
+    outputs.push(applied, await follow(applied.stdout));
+    for (const { exit, stdout, stderr } of outputs) {
+      assert.equal(exit, 0, stderr);
+      assert.doesNotMatch(stdout + stderr, /hunter/);
+    }
   }
 });
 

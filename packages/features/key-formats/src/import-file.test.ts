@@ -168,6 +168,12 @@ test("tags that keep the text, and flags that are not Consul's, are accepted", (
     ]);
 });
 
-test("a YAML error does not quote the value", () => {
-  assert.throws(() => imported("password: |hunter", "k.yaml"), /extra characters\.$/);
+test("a syntax error does not quote the value", () => {
+  for (const [name, text, message] of [
+    ["k.yaml", "password: |hunter", /extra characters\.$/],
+    ["k.yaml", 'password: "a\\Uhunter22"', /Invalid escape sequence\.$/],
+    ["k.yaml", "password: @hunter", /reserved character\.$/],
+    ["k.json", '{"password": hunter}', /JSON: Unexpected token\.$/],
+  ] as const)
+    assert.throws(() => imported(text, name), message);
 });

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseImport } from "./import-file.ts";
-import { FlattenedSecrets, isSecret } from "./secrets.ts";
+import { isSecret } from "./secrets.ts";
 
 test("private keys, URLs with passwords and secret settings are found", () => {
   const keys = ["", "RSA ", "OPENSSH "].map((kind) => `-----BEGIN ${kind}PRIVATE KEY-----\nx`);
@@ -72,29 +71,4 @@ test("two-word names match across any separator, and short names match as whole 
 test("a stored .env file is a secret, but a property with such a name is not", () => {
   assert.ok(isSecret("a/prod.env", "A=b"));
   assert.ok(!isSecret("app.env", "production") && !isSecret("a.env.d/b", "A=b"));
-});
-
-test("a whole file holds secrets if it is a variant of .env, or a manifest in UTF-16", () => {
-  const holdsSecrets = (name: string, text: string) =>
-    parseImport(Buffer.from(`\ufeff${text}`, "utf16le"), name, { asKey: "k" }).holdsSecrets;
-  for (const name of [".env-prod", ".env_local", ".envrc"])
-    assert.ok(holdsSecrets(name, "A=b"), name);
-  assert.ok(!holdsSecrets("front.envoy.yaml", "a: b"));
-  assert.ok(holdsSecrets("a.yaml", "apiVersion: v1\r\nkind: Secret\r\n"));
-});
-
-test("a flattened name, flag or kind identifies only its related keys", () => {
-  for (const [key, value, masked, visible] of [
-    ["env/1/name", "DB_PASS", "env/1/value", "env/10/value"],
-    ["env/1/name", "DB_PASS", "env/1/value/0", "env/1/valueFrom"],
-    ["0/ParameterKey", "DBPassword", "0/ParameterValue", "0/ParameterKey"],
-    ["args/9", "--password", "args/10", "args/11"],
-    ["items/0/kind", "Secret", "items/0/data/a", "items/1/data/a"],
-  ] as const) {
-    const secrets = new FlattenedSecrets();
-    for (const other of ["ConfigMap", "--port"]) secrets.observe(key, other);
-    assert.ok(!secrets.has(masked), key);
-    secrets.observe(key, value);
-    assert.deepEqual([secrets.has(masked), secrets.has(visible)], [true, false], key);
-  }
 });

@@ -16,6 +16,12 @@ export function checkLines(text: string): void {
     throw new Error(`YAML is limited to ${MAX_LINES} lines. Use flat JSON.`);
 }
 
+/** Removes the source text, which may be a secret, from an error message of the library. */
+const withoutSource = (message: string): string =>
+  message
+    .replace(/(?<=\w): .*|(?<=escape sequence|reserved character) .*/s, "")
+    .replace(/^The !.* tag/, "A tag");
+
 /** Returns the tokens of one document, with its directives and its end marker. */
 function selectDocument(
   stream: CST.Token[],
@@ -51,11 +57,8 @@ export function parseYaml(text: string, documentNumber?: number) {
   const lines = new LineCounter();
   lines.addNewLine(0);
   const lineAt = (offset: number) => lines.linePos(offset).line;
-  // After a colon and in a tag's name, the library quotes the source, which may be a secret.
   const invalid = (offset: number, reason: string) =>
-    new FormatError(
-      `Line ${lineAt(offset)} is not valid YAML: ${reason.replace(/(?<=\w): .*/s, "").replace(/^The !.* tag/, "A tag")}.`,
-    );
+    new FormatError(`Line ${lineAt(offset)} is not valid YAML: ${withoutSource(reason)}.`);
 
   function* tokens(): Generator<CST.Token> {
     const parser = new Parser(lines.addNewLine);

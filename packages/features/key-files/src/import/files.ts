@@ -1,14 +1,6 @@
 /** Reads files within the limits of an import. */
 
-import {
-  closeSync,
-  fstatSync,
-  openSync,
-  readdirSync,
-  readlinkSync,
-  readSync,
-  realpathSync,
-} from "node:fs";
+import { closeSync, fstatSync, openSync, readdirSync, readlinkSync, readSync } from "node:fs";
 import { bytesToText, textToBytes } from "@kvorum/base";
 import { fromBytes } from "@kvorum/key-formats/bytes";
 import type { ImportedEntry } from "@kvorum/key-formats/import-file";
@@ -82,22 +74,11 @@ function listMounted(directory: string, mounts: Map<string, string>) {
   return [...merged.values()];
 }
 
-/** Whether the path may resolve into the timestamped directory of a mounted ConfigMap or Secret. */
-export function mayBeInVolume(path: string): boolean {
-  try {
-    return /\/\.\.\d/.test(realpathSync.native(rawPath(path)));
-  } catch (error) {
-    // `/dev/stdin` can link to a pipe or a deleted file, which has no path.
-    // Other failures, such as an inaccessible parent of the working directory, leave it unknown.
-    return (error as NodeJS.ErrnoException).code !== "ENOENT";
-  }
-}
-
-/** Returns an entry for each file, the relative paths that were skipped, and whether a volume was read. */
+/** Returns an entry for each file, and the relative paths that were skipped. */
 export function readDirectory(root: string, prefix: string) {
   const mounts = new Map<string, string>();
   try {
-    return { ...readTree(root, prefix, mounts), holdsSecrets: mounts.size > 0 };
+    return readTree(root, prefix, mounts);
   } finally {
     // After an update, the kubelet deletes the old files, so a read fails or a listing is incomplete.
     checkUnchanged(mounts);

@@ -9,6 +9,7 @@ import {
   connectionWords,
   defineRun,
   hasValue,
+  hidingWords,
   maxWriteBytes,
   offerOrApply,
   type Pair,
@@ -26,7 +27,6 @@ import { namingPermission, namingPrefix } from "../denied.ts";
 import { conflictsOf, pairsAt, type Value } from "./compare.ts";
 import { PruneGuard } from "./prune-guard.ts";
 import { readSource, type Source } from "./source.ts";
-import { SourceMask } from "./source-mask.ts";
 
 /** A plan shows at most this many lines of one value. */
 const VALUE_LINES = 40;
@@ -114,17 +114,17 @@ function checkSizes({ name, entries }: Source, maxBytes: number): void {
 }
 
 /** Returns a command that reads the same source in the same way. */
-function importLine({ args, flags }: Session, more: readonly string[]): string {
+function importLine(session: Session, more: readonly string[]): string {
+  const { args, flags } = session;
   const texts = ["prefix", "strip-prefix", "as-key", "format", "empty-values"].filter((name) =>
     flags.isChanged(name),
   );
-  const bools = ["flatten", "prune", "show-secrets", "no-values"].filter((name) =>
-    flags.bool(name),
-  );
+  const bools = ["flatten", "prune"].filter((name) => flags.bool(name));
   return commandLine("import", args[0]!, [
     ...texts.flatMap((name) => [`--${name}`, flags.string(name)]),
     ...(flags.isChanged("document") ? ["--document", `${flags.counter("document")}`] : []),
     ...bools.map((name) => `--${name}`),
+    ...hidingWords(session),
     ...more,
   ]);
 }
@@ -136,11 +136,9 @@ async function planAndApply(session: Session, source: Source, connection: readon
   const { revision } = await readKeys(client, probe);
   const planRevision = flags.counter("plan-revision") || revision;
   const pruned = flags.bool("prune") ? flags.string("prefix") : null;
-  const masksSecrets = !flags.bool("show-secrets");
   if (source.isEmptyPipe && !flags.bool("check"))
     await rejectOverwrite(source, pairsAt(client, source, null, planRevision));
-  const sourceMask = new SourceMask(source);
-  const pairs = sourceMask.apply(pairsAt(client, source, pruned, planRevision));
+  const pairs = pairsAt(client, source, pruned, planRevision);
   const guard = pruned === null ? null : new PruneGuard(pruned);
   const plan = await readPlan(session, guard?.observe(pairs) ?? pairs, {
     command: "import",
@@ -148,8 +146,7 @@ async function planAndApply(session: Session, source: Source, connection: readon
     fields: { planRevision, sourceDigest: source.digest },
     update: "update",
     skips: { kept: "its file was skipped" },
-    masksSecrets,
-    valueLines: flags.bool("no-values") ? 0 : VALUE_LINES,
+    valueLines: VALUE_LINES,
     nulls: source.nulls,
   });
   const matches = plan.groups.length === 0;
@@ -164,15 +161,14 @@ async function planAndApply(session: Session, source: Source, connection: readon
   const pin = ["--plan-revision", `${planRevision}`, "--source-digest", source.digest];
   const applyCommand = importLine(session, [...pin, "--apply", ...connection]);
   requireReview(session, guard?.warning(), plan, applyCommand);
-  const mask = masksSecrets ? ["--mask-secrets"] : [];
-  if (flags.bool("no-values") || (masksSecrets && sourceMask.isUsed)) mask.push("--no-values");
+  const hiding = hidingWords(session);
   const exitCode = await offerOrApply(session, client, plan, {
     valuesOf: async (steps) => steps.map((step) => step.source),
     applyCommand,
     stopsAtConflict: true,
     planCommand: importLine(session, connection),
     revertCommand: (words) =>
-      commandLine("revert", undo!.key, [...undo!.flags, ...mask, ...words, ...connection]),
+      commandLine("revert", undo!.key, [...undo!.flags, ...hiding, ...words, ...connection]),
     done: { label: "Already imported", field: "alreadyImported" },
     conflicts:
       applies && planRevision < revision

@@ -6,7 +6,15 @@ export { offerOrApply } from "./apply-plan.ts";
 export { commandLine, connectionWords, suggest } from "./command-line.ts";
 export { diffLines } from "./line-diff.ts";
 export { type Block, jsonText, printable } from "./output.ts";
-export { hasValue, maxWriteBytes, type Pair, type Plan, readPlan, skipOf } from "./plan.ts";
+export {
+  hasValue,
+  hidingWords,
+  maxWriteBytes,
+  type Pair,
+  type Plan,
+  readPlan,
+  skipOf,
+} from "./plan.ts";
 export { defineRun, Session, type SessionOptions } from "./session.ts";
 export {
   entriesAt,

@@ -3,7 +3,6 @@
 import { bytesToText, equalBytes } from "@kvorum/base";
 import { count } from "@kvorum/command-kit";
 import { splitHeader } from "@kvorum/key-formats/consul";
-import { isSecret } from "@kvorum/key-formats/secrets";
 import type { mvccpb } from "@kvorum/proto";
 import { diffLines } from "./line-diff.ts";
 import type { Session } from "./session.ts";
@@ -29,8 +28,6 @@ export interface Pair<Source> {
   readonly source: Source;
   /** One of the plan's `skips`, if the key must not be written. */
   readonly skip?: string | undefined;
-  /** Masks the values for this reason, even if they do not look like secrets. */
-  readonly maskReason?: string | undefined;
 }
 
 export interface Step<Source> {
@@ -48,8 +45,7 @@ export interface PlanOptions {
   readonly update: string;
   /** The command's reasons for skipping a key, by their JSON field. */
   readonly skips: Readonly<Record<string, string>>;
-  readonly masksSecrets: boolean;
-  /** The most lines to show for one value. With 0, only keys are shown. */
+  /** The most lines that `--show-secrets` shows for one value. */
   readonly valueLines: number;
   /** Keys that the source names without a value. They are listed, but not compared. */
   readonly nulls?: readonly string[];
@@ -81,6 +77,10 @@ export function skipOf({ key, wanted, hadLease, current, skip }: Pair<unknown>) 
   return hadLease || hasLease(current) ? "leased" : skip;
 }
 
+/** Returns the flags that hide values. Printed commands repeat them, but never `--show-secrets`. */
+export const hidingWords = ({ flags }: Session): string[] =>
+  ["mask-secrets", "no-values"].filter((name) => flags.bool(name)).map((name) => `--${name}`);
+
 /** The largest `writeBytes` that one request can hold. */
 export const maxWriteBytes = ({ flags }: Session): number =>
   (flags.counter("max-request-bytes") || REQUEST_BYTES) - REQUEST_HEADER_BYTES;
@@ -89,7 +89,7 @@ export const maxWriteBytes = ({ flags }: Session): number =>
 export async function readPlan<Source>(
   session: Session,
   pairs: AsyncIterable<Pair<Source>>,
-  { command, title, update, masksSecrets, valueLines, nulls = [], ...options }: PlanOptions,
+  { command, title, update, valueLines, nulls = [], ...options }: PlanOptions,
 ): Promise<Plan<Source>> {
   const skips: PlanOptions["skips"] = {
     ...options.skips,
@@ -103,6 +103,7 @@ export async function readPlan<Source>(
   const label = (action: string) => (action in skips ? `skip (${skips[action]})` : action);
   const show = (lines: readonly string[]) =>
     session.format !== "json" && session.print(null, lines);
+  const detail = detailOf(session);
   let compared = 0;
   let unchanged = 0;
   for await (const pair of pairs) {
@@ -125,8 +126,10 @@ export async function readPlan<Source>(
       bytes: writeBytes(key, wanted),
     };
     if (steps.get(action)!.push(step) > LISTED_KEYS) continue;
-    const diff = action in skips ? [] : diffOf(pair, masksSecrets, valueLines);
-    show([`${label(action)} ${bytesToText(key)}`, ...diff.map((line) => `  ${line}`)]);
+    show([`${label(action)} ${bytesToText(key)}`]);
+    if (action in skips || detail === "keys") continue;
+    const lines = detail === "values" ? diffOf(pair, valueLines) : [sizesOf(pair)];
+    show(lines.map((line) => `  ${line}`));
   }
   for (const key of nulls.slice(0, LISTED_KEYS)) show([`${NULL_LABEL} ${key}`]);
   for (const [action, { length }] of [...steps, [NULL_LABEL, nulls] as const]) {
@@ -142,6 +145,8 @@ export async function readPlan<Source>(
   show([`Plan: ${counts.join(", ")}, ${skipped} to skip, ${unchanged} unchanged.`]);
   if (groups.length > 1)
     show([`The ${command} is not atomic: it takes ${groups.length} transactions.`]);
+  if (due.length > 0 && detail === "sizes" && !session.flags.bool("mask-secrets"))
+    show(["Values are hidden. To print them, add --show-secrets."]);
   const names = [...steps].map(([action, all]) => [action, all.map(({ key }) => bytesToText(key))]);
   const json = {
     ...options.fields,
@@ -155,18 +160,19 @@ export async function readPlan<Source>(
   return { command, groups, compared, json };
 }
 
-function diffOf(
-  { key, wanted, current, maskReason }: Pair<unknown>,
-  masksSecrets: boolean,
-  maxLines: number,
-): string[] {
-  if (maxLines === 0) return [];
-  if (masksSecrets && maskReason) return [`(the value is masked, because ${maskReason})`];
-  const before = current?.value ?? null;
-  const looksSecret = (text: string) => isSecret(bytesToText(key), text);
-  if (masksSecrets && [before, wanted].some((value) => value && looksSecret(bytesToText(value))))
-    return ["(the value is masked, because it looks like a secret)"];
-  const lines = diffLines(before, wanted);
+/** Any value can be a secret, and a terminal can belong to a CI job, so only a flag reveals values. */
+function detailOf({ flags }: Session): "keys" | "sizes" | "values" {
+  if (flags.bool("no-values")) return "keys";
+  return flags.bool("show-secrets") && !flags.bool("mask-secrets") ? "values" : "sizes";
+}
+
+function sizesOf({ wanted, current }: Pair<unknown>): string {
+  const sizes = [current?.value, wanted].flatMap((one) => (one ? [count(one.length, "byte")] : []));
+  return `(${sizes.join(" -> ")})`;
+}
+
+function diffOf({ wanted, current }: Pair<unknown>, maxLines: number): string[] {
+  const lines = diffLines(current?.value ?? null, wanted);
   if (lines.length <= maxLines) return lines;
   return [...lines.slice(0, maxLines), `(${count(lines.length - maxLines, "more line")})`];
 }

@@ -49,7 +49,9 @@ async function revertsAndUndoes(url: string, etcd: Etcd): Promise<void> {
 
   const selection = ["app/", "--prefix", `--revision=${revision}`];
   const plan = await revert(...selection);
-  assert.match(plan.stdout, /revert app\/json\n.*\n.*\n {2}- {2}"b": 3\n {2}\+ {2}"b": 2\n/);
+  assert.match(plan.stdout, /revert app\/json\n {2}\(13 bytes -> 13 bytes\)\n/);
+  const shown = await revert(...selection, "--show-secrets");
+  assert.match(shown.stdout, /revert app\/json\n.*\n.*\n {2}- {2}"b": 3\n {2}\+ {2}"b": 2\n/);
   assert.match(plan.stdout, /skip \(created since; see --delete-new\) app\/new\n/);
   assert.ok(plan.stdout.includes(`--revision ${revision} --plan-revision ${planRevision} --apply`));
   assert.deepEqual(await state(), bad);
@@ -93,7 +95,7 @@ test("a change after the plan is a conflict, and nothing is written", async (t) 
   assert.equal(exit, 1);
   assert.match(stdout, /Conflict: .* b\nWrote 0 keys.\n$/);
   const newPlan = await follow({ stdout: stderr });
-  assert.match(newPlan.stdout, /revert b\n {2}-later\n {2}\+good\n/);
+  assert.match(newPlan.stdout, /revert b\n {2}\(5 bytes -> 4 bytes\)\n/);
   assert.deepEqual(await state(), { a: "bad", b: "later" });
 });
 

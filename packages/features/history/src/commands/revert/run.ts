@@ -9,6 +9,7 @@ import {
   commandLine,
   connectionWords,
   defineRun,
+  hidingWords,
   offerOrApply,
   parsePastTime,
   readKeys,
@@ -169,10 +170,8 @@ function compactedError({ session, connection }: Revert, source: Source): Comman
 
 function revertCommand({ session, connection }: Revert, flags: readonly string[]): string {
   const prefix = session.flags.bool("prefix") ? ["--prefix"] : [];
-  const mask = ["mask-secrets", "no-values"]
-    .filter((name) => session.flags.bool(name))
-    .map((name) => `--${name}`);
-  return commandLine("revert", session.args[0]!, [...prefix, ...mask, ...flags, ...connection]);
+  const hiding = hidingWords(session);
+  return commandLine("revert", session.args[0]!, [...prefix, ...hiding, ...flags, ...connection]);
 }
 
 async function planAndApply(revert: Revert, comparison: Comparison): Promise<number> {
@@ -185,8 +184,7 @@ async function planAndApply(revert: Revert, comparison: Comparison): Promise<num
     fields,
     update: "revert",
     skips: { new: "created since; see --delete-new", changed: "written again since" },
-    masksSecrets: flags.bool("mask-secrets"),
-    valueLines: flags.bool("no-values") ? 0 : Infinity,
+    valueLines: Infinity,
   });
   const isEmpty = plan.groups.length === 0;
   const deletion = flags.bool("delete-new") ? ["--delete-new"] : [];

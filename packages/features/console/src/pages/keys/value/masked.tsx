@@ -21,7 +21,7 @@ export function Masked(props: {
     </Button>
   );
   if (!props.isInline)
-    return <EmptyState icon={EyeOff} title="This value looks like a secret" actions={reveal} />;
+    return <EmptyState icon={EyeOff} title="This value may be a secret" actions={reveal} />;
   return (
     <span class="row">
       <span aria-hidden="true">{MASK}</span>
