@@ -41,7 +41,7 @@ export const importCommand: Command = {
     text("as-key", "store the whole file, byte for byte, under this key"),
     bool("flatten", "read nested YAML or JSON as keys such as db/hosts/0"),
     int("document", "read only this document of a YAML or .properties file, counted from 1"),
-    bool("prune", "also delete the keys under --prefix that the source lacks"),
+    bool("prune", "also delete the keys under --prefix that the source lacks; skips queues"),
     {
       ...text(
         "format",

@@ -5,6 +5,7 @@ import { type TestContext, test } from "node:test";
 import { bytesToText, textToBytes } from "@kvorum/base";
 import { Client, kv, lease as leases } from "@kvorum/client";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
+import { Queue } from "@kvorum/library";
 import { TemporaryDirectory } from "@kvorum/testkit";
 import { enableAuth, printedCommand, runKvorum, startTestMember } from "@kvorum/testkit/features";
 
@@ -165,7 +166,11 @@ test("binary data needs JSON, and an incomplete export is rejected", async (t) =
 
 test("a directory keeps the keys of its dot files and links", async (t) => {
   const kept = { "a/.env": "1", "a/.git/x": "1", "a/link": "1", "a/link/x": "1" };
-  const { root, kvorum, save, state } = await start(t, { ...kept, "a/linked": "1" });
+  const { root, kvorum, save, state } = await start(t, {
+    ...kept,
+    "a/linked": "1",
+    "a/db/host": "1",
+  });
   for (const name of [".env", ".git/x", "db/host"]) save(name, "\ufeff\udcff\r\n");
   symlinkSync("db", join(root, "link"));
   const { stderr } = await kvorum(`import ${root} --prefix a/ --prune --apply`);
@@ -200,6 +205,46 @@ test("leases, sessions and locks are named, never written, and pass --check", as
   });
 });
 
+test("a prune or revert neither deletes waiting jobs nor repeats finished ones", async (t) => {
+  const similar = { "a/items/1": "x", "a/fence": "high" };
+  const { etcd, kvorum, put, state } = await start(t, { ...similar, "a/mode": "blue" });
+  const queue = new Queue(etcd, "a/mails");
+  for (const job of ["finished", "failed"]) await queue.push(job);
+  const exported = (await kvorum("export a/ --strip-prefix")).stdout;
+  const { revision } = (await put("other", "")).header!;
+  for await (const job of queue.take()) {
+    await (job.value === "finished" ? job.ack() : job.nack({ retry: false }));
+    if (job.value === "failed") break;
+  }
+  await put("a/mails/fence", "");
+  await queue.push("waiting");
+  const pushedAt = (await put("other", "")).header!.revision - 1;
+  const queueKeys = async () => Object.keys(await state()).filter((key) => key.includes("mails"));
+  const before = await queueKeys();
+  assert.equal(before.length, 4);
+  for (const [line, input, note] of [
+    ["import - --prefix a/ --prune", exported, /without --prune/],
+    [`revert a/ --prefix --revision ${revision} --delete-new`, "", /to --undo/],
+    [`revert a/ --prefix --undo ${pushedAt} --delete-new`, "", /^$/],
+    ["import - --prefix a/ --prune", "mode: red", /^$/],
+  ] as const) {
+    const { exit, stdout, stderr } = await kvorum(`${line} --apply`, input);
+    assert.deepEqual([exit, await queueKeys()], [0, before], line);
+    assert.match(stdout, /skip \(belongs to a queue\) a\/mails\/items/);
+    assert.match(stderr, note);
+  }
+  assert.deepEqual(Object.keys(await state()), [...before, "a/mode", "other"]);
+  assert.equal((await kvorum("import - --prefix a/ --prune --check", "mode: red")).exit, 0);
+
+  await etcd.deleteAll({ prefix: "a/" });
+  await kvorum(
+    `revert a/ --prefix --undo ${(await put("other", "")).header!.revision - 1} --apply`,
+  );
+  assert.deepEqual(await queueKeys(), before);
+  await kvorum("import - --prefix b/ --apply", exported);
+  assert.equal(await new Queue(etcd, "b/mails").size(), 2);
+});
+
 test("permission for the prefix is enough, and the password prompt is not exported", async (t) => {
   const { etcd, kvorum, follow } = await start(t, { "alice/a/b": "1", bob1: "1" });
   await enableAuth(etcd);
@@ -207,7 +252,7 @@ test("permission for the prefix is enough, and the password prompt is not export
   assert.equal((await kvorum("ls alice/ --user alice", "secret")).stdout, "alice/a/  (1 key)\n");
   const applied = await kvorum(
     "import - --prefix alice/ --prune --apply --user alice:secret",
-    "c: 1",
+    "a/b: 2\nc: 1",
   );
   await follow(applied.stdout, "secret");
   const denied = await kvorum("import - --user alice:secret", "b: 1\nc: 1");

@@ -9,6 +9,8 @@
  * - `dead/<id>` and `dead-attempts/<id>`: the value and record of a dead letter.
  * - `fence`: exists once a call has had an unknown outcome; see queue-fence.ts.
  *
+ * `kvorum import --prune` and `revert` recognize this layout; see `queue.ts` in key-formats.
+ *
  * Release 0.1.0 uses only `items/` and `claims/`, so its workers and producers can share a queue
  * with this release. Its workers respect delays, but do not count attempts.
  */

@@ -24,7 +24,8 @@ export const revertCommand: Command = {
   summary: "Puts a key or prefix back to an earlier state from the cluster's history",
   notes:
     "Prints a plan and the command that applies it, and changes nothing unless --apply is given.\n" +
-    "Keys with leases, and Consul's sessions and locked keys, are skipped. Exits with 1 after a conflict.",
+    "Keys with leases, and Consul's sessions and locked keys, are skipped. So are the keys of queues,\n" +
+    "unless --undo restores them after a deletion. Exits with 1 after a conflict.",
   flags: [
     bool("prefix", "revert all keys with this prefix"),
     int("revision", "use the state right after this revision"),

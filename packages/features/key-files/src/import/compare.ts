@@ -10,6 +10,7 @@ import {
   type Plan,
   readKeys,
   skipOf,
+  skippingQueue,
   transactionsOf,
 } from "@kvorum/feature-kit/command";
 import { toBytes } from "@kvorum/key-formats/bytes";
@@ -34,7 +35,8 @@ export async function* pairsAt(
     for (const [i, { entry, key }] of group.entries()) {
       const current = entries[i];
       const wanted = toBytes(storedValue(entry, current && bytesToText(current.value)));
-      yield { key, wanted, source: wanted, hadLease: entry.hadLease, current };
+      const pair = { key, wanted, source: wanted, hadLease: entry.hadLease, current };
+      yield pruned === null ? pair : skippingQueue(pair);
     }
   }
   if (pruned === null) return;
@@ -47,14 +49,14 @@ export async function* pairsAt(
     const isKept = [...path.matchAll(/\//g)].some(({ index }) =>
       skipped.has(path.slice(0, index + 1)),
     );
-    yield {
+    yield skippingQueue({
       key: current.key,
       wanted: null,
       source: null,
       hadLease: false,
       current,
       skip: isKept ? "kept" : undefined,
-    };
+    });
   }
 }
 

@@ -4,13 +4,13 @@ import { textToBytes } from "@kvorum/base";
 import type { Pair } from "@kvorum/feature-kit/command";
 import { PruneGuard } from "./prune-guard.ts";
 
-/** A stored key named `leased` has a lease. */
+/** A stored key whose name ends with `leased` has a lease. */
 async function warningOf(prefix: string, stored: string[], wanted: string[]) {
   const names = new Set([...stored, ...wanted]);
   async function* pairs() {
     for (const name of names) {
       const [key, value] = [textToBytes(prefix + name), textToBytes("v")];
-      const lease = name === "leased" ? 1n : 0n;
+      const lease = name.endsWith("leased") ? 1n : 0n;
       const current = stored.includes(name) ? { key, value, lease } : undefined;
       yield { key, current, wanted: wanted.includes(name) ? value : null } as unknown as Pair<null>;
     }
@@ -22,12 +22,19 @@ async function warningOf(prefix: string, stored: string[], wanted: string[]) {
   return guard.warning() ?? "";
 }
 
-test("a prune that adds or removes the leading folders of every key needs a review", async () => {
-  assert.match(await warningOf("p/", ["a"], ["x/y/a"]), /move p\/a to p\/x\/y\/a\./);
-  assert.match(await warningOf("p/", ["x/y/a"], ["y/a"]), /move p\/x\/y\/a to p\/y\/a\./);
-  assert.equal(await warningOf("p/", ["a"], ["x/ba"]), "");
-  assert.equal(await warningOf("p/", [""], ["x/"]), "");
-  assert.equal(await warningOf("p/", ["b", "a"], ["b", "x/a"]), "");
+test("a prune that keeps no key needs a review if either side has a folder", async () => {
+  assert.match(
+    await warningOf("p/", ["shop/port", "billing/port"], ["queue"]),
+    /every key under p/,
+  );
+  assert.match(await warningOf("p/", ["a"], ["x/b"]), /every key under p/);
+  assert.match(await warningOf("p/", ["x/y/a"], ["y/a"]), /every key under p/);
+});
+
+test("replacing a flat list, removing one section or adding keys needs no review", async () => {
+  assert.equal(await warningOf("p/q/", ["ann", "bob", "locks/leased"], ["cy"]), "");
+  assert.equal(await warningOf("p/", ["db/host", "cache/host"], ["db/host"]), "");
+  assert.equal(await warningOf("p/", [], ["db/host"]), "");
 });
 
 test("a prune of / needs a review if it deletes every key that it may", async () => {

@@ -149,6 +149,10 @@ async function planAndApply(session: Session, source: Source, connection: readon
     valueLines: VALUE_LINES,
     nulls: source.nulls,
   });
+  if (plan.skipsDeletedJobs)
+    session.note(
+      "The source has jobs of a queue, which may have finished. To add them again, import it without --prune.",
+    );
   const matches = plan.groups.length === 0;
   if (flags.bool("check")) {
     session.print({ ...plan.json, matches }, [

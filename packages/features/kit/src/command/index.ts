@@ -14,6 +14,7 @@ export {
   type Plan,
   readPlan,
   skipOf,
+  skippingQueue,
 } from "./plan.ts";
 export { defineRun, Session, type SessionOptions } from "./session.ts";
 export {

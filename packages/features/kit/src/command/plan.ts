@@ -3,6 +3,7 @@
 import { bytesToText, equalBytes } from "@kvorum/base";
 import { count } from "@kvorum/command-kit";
 import { splitHeader } from "@kvorum/key-formats/consul";
+import { isQueueKey } from "@kvorum/key-formats/queue";
 import type { mvccpb } from "@kvorum/proto";
 import { diffLines } from "./line-diff.ts";
 import type { Session } from "./session.ts";
@@ -58,6 +59,8 @@ export interface Plan<Source> {
   /** The writes of each transaction. */
   readonly groups: readonly (readonly Step<Source>[])[];
   readonly compared: number;
+  /** Whether a key of a queue is missing, and will not be created. */
+  readonly skipsDeletedJobs: boolean;
   readonly json: object;
 }
 
@@ -77,6 +80,15 @@ export function skipOf({ key, wanted, hadLease, current, skip }: Pair<unknown>) 
   return hadLease || hasLease(current) ? "leased" : skip;
 }
 
+/**
+ * Skips the keys of queues. Deleting one would lose a waiting job, and writing one would repeat a
+ * finished job.
+ */
+export function skippingQueue<Source>(pair: Pair<Source>): Pair<Source> {
+  const isQueue = isQueueKey(bytesToText(pair.key), pair.wanted, pair.current?.value);
+  return isQueue ? { ...pair, skip: "queue" } : pair;
+}
+
 /** Returns the flags that hide values. Printed commands repeat them, but never `--show-secrets`. */
 export const hidingWords = ({ flags }: Session): string[] =>
   ["mask-secrets", "no-values"].filter((name) => flags.bool(name)).map((name) => `--${name}`);
@@ -93,6 +105,7 @@ export async function readPlan<Source>(
 ): Promise<Plan<Source>> {
   const skips: PlanOptions["skips"] = {
     ...options.skips,
+    queue: "belongs to a queue",
     leased: "has or had a lease",
     consul: "belongs to a Consul session",
   };
@@ -157,7 +170,8 @@ export async function readPlan<Source>(
     written: 0,
     conflicts: [],
   };
-  return { command, groups, compared, json };
+  const skipsDeletedJobs = steps.get("queue")!.some(({ modRevision }) => modRevision === 0);
+  return { command, groups, compared, skipsDeletedJobs, json };
 }
 
 /** Any value can be a secret, and a terminal can belong to a CI job, so only a flag reveals values. */

@@ -139,7 +139,10 @@ for (const [page, expected] of [
 
 for (const [page, expected] of [
   ["docs/operate/diagnosis.md", /^\/app\/config\/ +1 .* 1 of 1 members responded/ms],
-  ["docs/operate/keys-in-files.md", /\nWrote 1 key.*update app\/mode\nPlan.*status 7\n$/s],
+  [
+    "docs/operate/keys-in-files.md",
+    /\nWrote 1 key.*update app\/config\/mode\n.*\nPlan.*status 7\n$/s,
+  ],
   ["docs/operate/maintenance.md", /^OK\ncompacted revision 2\nFinished defragmenting/],
   ["docs/operate/monitoring.md", /etcd_server_has_leader 1\nok\n$/],
 ] as const) {

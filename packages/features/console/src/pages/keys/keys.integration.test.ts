@@ -336,6 +336,20 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     assert.deepEqual(await stored("ended/"), { "ended/a": "permanent" });
   });
 
+  test("restoring a prefix neither deletes a waiting job nor repeats a finished one", async (t) => {
+    const job = () => `work/mails/items/00000-0000000000000007-${crypto.randomUUID()}`;
+    const [finished, waiting] = [job(), job()];
+    await fixture.put({ [finished]: "1", "work/mode": "blue" });
+    const { revision } = await fixture.api<Entry>("GET", "range?prefix=work/");
+    await fixture.api("DELETE", `range?prefix=${finished}`);
+    await fixture.put({ [waiting]: "2", "work/mode": "red" });
+    const page = await fixture.open(t, `keys?prefix=work/&revision=${revision}`);
+    await button(page, "Restore").click();
+    await shows(page, "Skipping 2 keys of queues");
+    await submit(page, "Restore");
+    assert.deepEqual(await stored("work/"), { [waiting]: "2", "work/mode": "blue" });
+  });
+
   test("a file that is chosen again is imported with its new contents", async (t) => {
     const page = await fixture.open(t, "keys");
     await choose(page, "More actions", "Import keys");

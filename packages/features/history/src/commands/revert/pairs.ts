@@ -3,7 +3,7 @@
 import { compareBytes } from "@kvorum/base";
 import type { Client } from "@kvorum/client";
 import type { Interval } from "@kvorum/feature-kit";
-import { entriesAt, hasLease, type Pair } from "@kvorum/feature-kit/command";
+import { entriesAt, hasLease, type Pair, skippingQueue } from "@kvorum/feature-kit/command";
 import type { mvccpb } from "@kvorum/proto";
 
 type Entry = mvccpb.KeyValue | undefined;
@@ -35,7 +35,7 @@ export async function* pairsBetween(
   while (past !== undefined || current !== undefined) {
     const order = past && current ? compareBytes(past.key, current.key) : past ? -1 : 1;
     const [before, after] = [order <= 0 ? past : undefined, order >= 0 ? current : undefined];
-    yield pairOf((before ?? after)!.key, before, after, sourceRevision);
+    yield skippingQueue(pairOf((before ?? after)!.key, before, after, sourceRevision));
     if (order <= 0) past = (await pasts.next()).value;
     if (order >= 0) current = (await currents.next()).value;
   }

@@ -186,6 +186,10 @@ async function planAndApply(revert: Revert, comparison: Comparison): Promise<num
     skips: { new: "created since; see --delete-new", changed: "written again since" },
     valueLines: Infinity,
   });
+  if (plan.skipsDeletedJobs)
+    session.note(
+      "Jobs that have left a queue are not restored, because they may have finished. To restore deleted jobs, pass the revision of the deletion to --undo.",
+    );
   const isEmpty = plan.groups.length === 0;
   const deletion = flags.bool("delete-new") ? ["--delete-new"] : [];
   const pin = planRevision === null ? [] : ["--plan-revision", `${planRevision}`];

@@ -4,7 +4,13 @@ import { bytesToLatin1 } from "@kvorum/base";
 import type { Client } from "@kvorum/client";
 import { badArguments } from "@kvorum/command-kit";
 import { type Interval, toRequest } from "@kvorum/feature-kit";
-import { hasValue, readKeys, type Session, transactionsOf } from "@kvorum/feature-kit/command";
+import {
+  hasValue,
+  readKeys,
+  type Session,
+  skippingQueue,
+  transactionsOf,
+} from "@kvorum/feature-kit/command";
 import { watchUntil } from "../watch-source.ts";
 import { type PastPair, pairOf } from "./pairs.ts";
 
@@ -66,7 +72,9 @@ export async function* pairsOfRuns(
       const pair = pairOf(key, pasts[i], results[i], before);
       const isSuperseded =
         planned[i]?.modRevision !== results[i]?.modRevision && !hasValue(results[i], pair.wanted);
-      yield isSuperseded ? { ...pair, current: planned[i], skip: "changed" } : pair;
+      if (isSuperseded) yield { ...pair, current: planned[i], skip: "changed" };
+      // The user has named the revision of a deletion, so its jobs are restored.
+      else yield pair.current === undefined ? pair : skippingQueue(pair);
     }
   }
 }
