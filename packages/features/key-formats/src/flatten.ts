@@ -46,10 +46,28 @@ function aliasTargets(root: Node): Map<Node, Node | undefined> {
   return targets;
 }
 
-/** @throws Error if the document is invalid, or exceeds a limit after its aliases are resolved. */
-export function flatten(text: string, document?: number) {
+/** YAML would read the comments of JSON5 as parts of keys or values, and `{a:1}` as a key without a value. */
+function rejectJson5(root: Node, lineAt: (offset: number) => number): void {
+  visit(root, {
+    Scalar(role, { type, source, range }) {
+      if (type !== "PLAIN") return;
+      const isComment = /(?:^|\s)\/\*|(?<![:/])\/\//.test(source!);
+      if (isComment || (role === "key" && source!.includes(":")))
+        throw new FormatError(
+          `Line ${lineAt(range![0])} looks like JSON5, which is not supported. Convert the file to JSON, or pass --format yaml.`,
+        );
+    },
+  });
+}
+
+/**
+ * @param isGuessed - whether neither the file's name nor the user has selected YAML.
+ * @throws Error if the document is invalid, or exceeds a limit after its aliases are resolved.
+ */
+export function flatten(text: string, document?: number, isGuessed = false) {
   const { contents, source, lineAt } = parseYaml(text, document);
   if (!isCollection(contents)) throw new FormatError("The file must be a mapping or a list.");
+  if (isGuessed && contents.flow) rejectJson5(contents, lineAt);
   const targets = aliasTargets(contents);
   const lineOf = (node: unknown) => lineAt((node as Node).range![0]);
   const invalid = (line: number, reason: string) => new FormatError(`Line ${line} ${reason}.`);

@@ -177,3 +177,23 @@ test("a syntax error does not quote the value", () => {
   ] as const)
     assert.throws(() => imported(text, name), message);
 });
+
+test("a format that only resembles YAML is rejected", () => {
+  const keys = (text: string, name: string, format?: string) =>
+    parseImport(Buffer.from(text), name, { flattens: true, format }).items!.map(
+      (one) => one!["key"],
+    );
+  for (const text of [
+    '{\n\n// note\n\n"a": {b: 1}}',
+    "{a: 1 /* note */}",
+    "{a: 1// note\n}",
+    "{a:1}",
+  ])
+    for (const name of ["a.json5", "a.JSONC", "a.json", "a.conf", "-"])
+      assert.throws(() => keys(text, name), /JSON/, `${name}: ${text}`);
+  for (const name of ["a.toml", "a.ini", "a.tfvars", "a.js"])
+    assert.throws(() => imported('title = "a: b"', name), /Convert it/);
+  assert.deepEqual(keys('{"a": {"b": "// c"}}', "a.json5"), ["a/b"]);
+  assert.deepEqual(keys("{a: {b: http://c/*}}", "-"), ["a/b"]);
+  assert.deepEqual(keys("{a:b: //c}", "a.json5", "yaml"), ["a:b"]);
+});

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseEnv } from "node:util";
 import fc from "fast-check";
 import { withAdvice } from "./format-error.ts";
 import { entriesOf, parseImport } from "./import-file.ts";
@@ -83,12 +84,12 @@ test("Latin-1, quotes and a repeated key cause warnings", () => {
 });
 
 test(".env has quotes and comments, and expands nothing", () => {
-  const text = `# x\r\nexport A=a#b # x\r\nB = '$A\\n # x'\nC="1\r\n\\"\\n\\d" # x\nD= # x\nE=#fff\nF=C:\\new`;
+  const text = `# x\r\nexport A=a#b # x\r\nB = '$A\\n # x'\nC="1\r\n\\n\\d" # x\nD= # x\nE=#fff\nF=C:\\new`;
   for (const name of [".env", "shop.ENV", "a/.env.local"])
     assert.deepEqual(read(text, name), {
       A: "a#b",
       B: "$A\\n # x",
-      C: '1\n"\n\\d',
+      C: "1\n\n\\d",
       D: "",
       E: "#fff",
       F: "C:\\new",
@@ -102,29 +103,57 @@ test("an invalid line is named, and not quoted", () => {
   assert.throws(() => read("# a=1", "a.properties"), /is empty/);
 });
 
-test("flat YAML keeps its result, unless a key has = or a format is selected", () => {
+test("a .properties or .env file with another meaning in JSON or YAML needs a format", () => {
   for (const name of ["a.properties", ".env"]) {
-    assert.deepEqual(read("a: 'b' # c", name), { a: "b" });
+    assert.throws(() => read("a: 'b' # c", name), /Line 1 .*--format/);
+    assert.throws(() => read('{\n"a": "b"\n}', name), /--format json/);
+    assert.deepEqual(read('{"a": "b"}', name, "json"), { a: "b" });
     assert.deepEqual(read("a=b: c", name), { a: "b: c" });
     assert.deepEqual(read("a=b: c", name, "yaml"), { "a=b": "c" });
     assert.deepEqual(read("a: 'b' # c", name, "properties"), { a: "'b' # c" });
   }
+  assert.deepEqual(read("a: b\nc:\n", "a.properties"), { a: "b", c: "" });
+  assert.deepEqual(read('a: "1"\nb: 2', "a.properties"), { a: "1", b: "2" });
+  assert.match(parseImport(Buffer.from("a: '1'"), "a.properties").warnings!.join(), /as YAML/);
+  assert.deepEqual(read("a: 1\na: 2", "a.properties"), { a: "2" });
 });
 
-test("any escaped value is read back", () => {
+test("any escaped property is read back", () => {
   const texts = fc
     .array(fc.constantFrom(..."an u\\\"'#!=:$é\t\n\r\u2028"))
     .map((all) => all.join(""));
   const property = fc.property(texts, (a) => {
     const quoted = JSON.stringify(a);
-    assert.deepEqual(read(`a=${quoted}\nb=1`, "-", "env"), { a, b: "1" });
     const escaped = quoted.slice(1, -1).replaceAll(" ", "\\\n \\ ");
     assert.deepEqual(read(`a=${escaped}\nb=1`, "-", "properties"), { a, b: "1" });
   });
   fc.assert(property, { seed: 1 });
 });
 
-test("backticks in .env are stored, with a warning", () => {
-  assert.deepEqual(read("A=`b`", ".env"), { A: "`b`" });
-  assert.match(JSON.stringify(parseImport(Buffer.from("A=`b`"), ".env", {})), /Quotes .* line 1/);
+test("a .env file is read as Node reads it, or rejected", () => {
+  const pieces = [..."anrt$= \t\u00a0\\\\\"'`", " #", "\nB=b"];
+  const quotes = fc.constantFrom("", '"', "'", "`");
+  let accepted = 0;
+  const property = fc.property(quotes, fc.array(fc.constantFrom(...pieces)), (quote, parts) => {
+    const text = `A=${quote}${parts.join("")}${quote}\n`;
+    // Node continues a blank value on the next line.
+    fc.pre(!/=[ \t]+\n/.test(text));
+    let values: object;
+    try {
+      values = read(text, ".env");
+    } catch (error) {
+      assert.match((error as Error).message, /^Line \d+ /);
+      return;
+    }
+    assert.deepEqual(values, { ...parseEnv(text) });
+    accepted++;
+  });
+  fc.assert(property, { seed: 1, numRuns: 2000 });
+  assert.ok(accepted > 1000, `${accepted} files`);
+  assert.deepEqual(read("A=`'b' #\nB=\"c\"`", ".env"), { A: "'b' #\nB=\"c\"" });
+});
+
+test("an escape that .env parsers read differently is rejected, and not decoded another way", () => {
+  for (const character of 'rt"\\$')
+    assert.throws(() => read(`A="a\\${character}b"`, ".env"), /Line 1 .*single quotes/);
 });
