@@ -126,11 +126,11 @@ async function sendPastFailure(
   });
   const port = await listen(proxy);
   if (fail === null) first.close();
-  const [method, path] = line.split(" ");
+  const [method, path, body] = line.split(" ");
   const status = await new Promise((resolve, reject) => {
     request({ host: "127.0.0.1", port, method, path }, (response) => resolve(response.statusCode))
       .on("error", reject)
-      .end();
+      .end(body);
   });
   assert.deepEqual(failed, [urls[0]], line);
   return { status, retriesCount };
@@ -140,7 +140,12 @@ const close = (socket: Socket): void => void socket.end();
 
 test("HttpForwarding returns 502 for a write whose response is lost", async (t) => {
   const writes = [
-    ...["POST /v2/keys/jobs", "PUT /v2/keys/a", "DELETE /api/v1/keys/a", "POST /v3/kv/txn"],
+    ...[
+      "POST /v2/keys/jobs",
+      "PUT /v2/keys/a",
+      "DELETE /api/v1/keys/a",
+      'POST /api/v1/txn {"do":[{"delete":"a"}]}',
+    ],
     ...["POST /v2/keys/v3/kv/range", "POST /v3/kv/put?/v3/kv/range", "PUT /api/v1/login"],
   ];
   for (const line of writes)
@@ -151,6 +156,7 @@ test("HttpForwarding retries a read, login or renewal whose response is lost", a
   const posts = [
     ...["/v3/kv/range", "/v3beta/watch", "/v3/maintenance/status", "/v3/auth/authenticate"],
     ...["/v3/auth/user/list", "/v3/lease/keepalive", "/api/v1/login", "/api/v1/leases/1f/renew"],
+    '/api/v1/txn {"do":[{"get":"a"}]}',
     "/api/v1/services/web/a/beat?state=passing",
   ];
   for (const line of ["GET /", "HEAD /", "OPTIONS /", ...posts.map((path) => `POST ${path}`)])

@@ -12,12 +12,18 @@ import { serveRequests } from "../half-closed.ts";
 import { healthMonitor } from "../health-monitor.ts";
 import type { CertificateExpiries } from "../listening-port.ts";
 import { GrpcTunnel } from "./grpc-tunnel.ts";
-import { type ForwardingTimeouts, HttpForwarding, respondWithError } from "./http-forwarding.ts";
+import {
+  type ForwardingTimeouts,
+  HttpForwarding,
+  pathOf,
+  respondWithError,
+} from "./http-forwarding.ts";
 import { MAX_CONNECTIONS } from "./limits.ts";
 import { MemberEndpoints, type MemberRequests } from "./member-endpoints.ts";
 import { type MemberTls, memberTls } from "./member-tls.ts";
 import { readPeerUrls, writePeerUrls } from "./proxy-directory.ts";
 import { createProxyMetrics } from "./proxy-metrics.ts";
+import { isReadOnlyRoute } from "./read-only-routes.ts";
 
 export interface HttpProxySettings extends ForwardingTimeouts {
   readonly mode: "on" | "readonly";
@@ -107,6 +113,9 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
       response.writeHead(501, { "Content-Length": 0 }).end();
     } else if (path === "/v2/config/local/proxy") {
       respondEndpoints(request, response, endpoints.all);
+    } else if (settings.mode === "readonly" && !isReadOnlyRoute(pathOf(request.url ?? "/"))) {
+      // Not 404, which a client of the plain API would take for a missing key.
+      respondWithError(response, 403, "httpproxy: a read-only proxy does not serve this route");
     } else {
       forwarding.handle(request, response).catch((error: unknown) => {
         log.debug("failed to read request", { error: String(error) });

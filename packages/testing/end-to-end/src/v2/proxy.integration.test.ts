@@ -3,6 +3,7 @@
  * Debian's etcd.
  */
 
+import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   freePorts,
@@ -105,6 +106,9 @@ for (const command of [kvorumServer(), referenceServer()]) {
       try {
         await until(() => isHealthy(port!), { limitMs: HANG_LIMIT_MS, what: proxy.output });
         await runExchanges(url, parseExchanges(exchanges));
+        const snapshot = await fetch(`${url}/api/v1/snapshot`);
+        await snapshot.arrayBuffer();
+        if (mode === "readonly") assert.ok([403, 404].includes(snapshot.status));
       } finally {
         await proxy.kill();
       }
