@@ -260,10 +260,11 @@ test("a range is not deleted if a safeguard is in the body or a header", async (
     (await api.send("DELETE /range?prefix=app/", options)).status;
   // Without this header, Node.js does not frame the body of a DELETE request.
   const headers = { "Transfer-Encoding": "chunked" };
-  for (const body of ["dryRun=true", '{"unchangedSince":1}'])
-    assert.equal(await remove({ body, headers }), 400);
+  assert.equal(await remove({ body: "dryRun=true", headers }), 200);
+  assert.equal(await remove({ body: '{"unchangedSince":1}', headers }), 412);
+  assert.equal(await remove({ body: "dry_run=true", headers }), 400);
   assert.equal(await remove({ headers: { "If-Match": '"2"' } }), 400);
   assert.equal(await etcd.get("app/a"), "1");
-  assert.equal(await remove({ body: '{"reason":"cleanup"}', headers }), 200);
+  assert.equal(await remove({ body: '{"dryRun":false}', headers }), 200);
   assert.equal(await etcd.get("app/a"), null);
 });

@@ -39,6 +39,8 @@ export interface HttpExchange extends Requester {
    * body is treated as the whole request.
    */
   readonly isConversation: boolean;
+  /** True if the headers show that the body is empty, so that it need not be read. */
+  readonly hasNoBody?: boolean;
   /** True over HTTP/1.1, where the client sees each `write` as one HTTP chunk. */
   readonly hasChunks?: boolean;
   /** True over HTTP/1.0, where `destroy` resets the connection if the response has started. */

@@ -53,6 +53,11 @@ export class NodeExchange implements HttpExchange {
     return this.#request.method ?? "";
   }
 
+  get hasNoBody(): boolean {
+    const { "content-length": length = "0", "transfer-encoding": encoding } = this.#request.headers;
+    return length === "0" && encoding === undefined;
+  }
+
   get target(): string {
     return this.#request.url ?? "";
   }

@@ -62,6 +62,13 @@ export interface Operation<Reply extends AnyReply> {
   readonly isEventStream?: boolean;
   /** Undefined if the route ignores the body. */
   readonly maxBodyBytes: number | undefined;
+  /**
+   * Applies the parameters in the body, which may change `isLongLived`. Called before `audit` and `handle`.
+   * @throws Problem
+   */
+  bind?(body: Buffer): void;
+  /** Called before a problem is sent. */
+  onProblem?(problem: Problem): void;
   /** @throws Problem if the credentials are invalid. */
   identify(): Promise<Caller>;
   /** Describes the request for the audit log. Returns null if the request's calls represent it. */
@@ -109,12 +116,15 @@ export class Dispatcher<Reply extends AnyReply> {
       const operation = (served.operation = protocol.match(request));
       exchange.respondsAfterHalfClose = !operation.isLongLived;
       const { maxBodyBytes } = operation;
-      const body =
-        maxBodyBytes === undefined ? NO_BODY : await this.#readBody(exchange, maxBodyBytes);
+      const skipsBody = maxBodyBytes === undefined || exchange.hasNoBody === true;
+      const body = skipsBody ? NO_BODY : await this.#readBody(exchange, maxBodyBytes);
       const sender = new ExchangeSender(exchange);
       const identified = operation.isPublic
         ? { address: exchange.remoteAddress }
         : await operation.identify();
+      operation.bind?.(body);
+      if (operation.isLongLived && exchange.respondsAfterHalfClose)
+        exchange.respondsAfterHalfClose = false;
       // In V8, a property after a spread creates a new hidden class for every request.
       const caller = { sender, ...identified };
       const calls = new Calls(
@@ -130,6 +140,7 @@ export class Dispatcher<Reply extends AnyReply> {
       request.output.release();
       const problem = protocol.toProblem(error, served.calls);
       if (problem === null) throw error;
+      served.operation?.onProblem?.(problem);
       const caller = served.calls?.caller ?? null;
       await auditProblem(this.#host, { api: protocol.name, exchange, caller }, problem);
       protocol.fail(request, problem, served);

@@ -1,14 +1,23 @@
 /** Finds the route for a method and a path. */
 
 import { badRequest, Problem } from "../problems.ts";
+import { takesBodyParameters, withBodyParameters } from "./body-parameters.ts";
 import { bytes, type Parameters, parseQuery, percentDecode, type Query } from "./parameters.ts";
-import type { Route } from "./route.ts";
+import type { ApiRequest, Route } from "./route.ts";
 
 export interface Match {
   readonly route: Route;
+  /** The variables that are in the path. */
   readonly variables: readonly Buffer[];
+  /** The parameters that are in the URL. */
   readonly query: Query<Parameters>;
+  /** Whether the request's body must be read and passed to `bind`. */
+  readonly readsBody: boolean;
+  /** Combines the URL with the parameters in the body. @throws Problem BadRequest */
+  bind(body: Buffer): Arguments;
 }
+
+type Arguments = Pick<ApiRequest, "variables" | "query" | "queryString">;
 
 /** The path variable that may be given as a query parameter instead. */
 const replaceableVariable = ({ path }: Route): string | undefined =>
@@ -68,11 +77,19 @@ export class Router {
       if (found === null) continue;
       const query = parseQuery(route.query, queryString);
       const variables = found.slice(1).map(percentDecode);
-      if (targetParameter === undefined) return { route, query, variables };
-      const target = query[targetParameter] as Buffer | undefined;
-      if (target?.length) return { route, query, variables: [...variables, target] };
-      const usage = `${route.path}/{${targetParameter}} or ${route.path}?${targetParameter}=`;
-      throw badRequest(`the ${targetParameter} is missing or empty; use ${usage}`);
+      const takesParameters = takesBodyParameters(route);
+      const bind = (body: Buffer): Arguments => {
+        const bound = { variables, query, queryString };
+        if (body.length > 0 && takesParameters) {
+          bound.queryString = withBodyParameters(route, queryString, body);
+          bound.query = parseQuery(route.query, bound.queryString);
+        }
+        if (targetParameter !== undefined)
+          bound.variables = [...variables, requireTarget(route, bound.query, targetParameter)];
+        return bound;
+      };
+      const readsBody = takesParameters || route.body !== undefined;
+      return { route, variables, query, readsBody, bind };
     }
     const allowed = this.methodsOf(path);
     if (allowed.length === 0) throw new Problem("RouteNotFound");
@@ -87,4 +104,10 @@ export class Router {
       ...new Set(methods.flatMap((method) => (method === "GET" ? [method, "HEAD"] : [method]))),
     ];
   }
+}
+
+function requireTarget({ path }: Route, query: Query<Parameters>, name: string): Buffer {
+  const target = query[name] as Buffer | undefined;
+  if (target?.length) return target;
+  throw badRequest(`the ${name} is missing or empty; use ${path}/{${name}} or ${path}?${name}=`);
 }

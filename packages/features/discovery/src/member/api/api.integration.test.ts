@@ -12,21 +12,24 @@ async function start(t: TestContext) {
 
 const ttl = [{ type: "ttl", ttlSeconds: 600 }];
 
-test("a heartbeat takes a valid state from its body if its URL has none", async (t) => {
-  const { api } = await start(t);
-  await api.send("PUT /services/web/a", { body: { address: "10.0.0.7:80", checks: ttl } });
-  const cases = [
-    ["", "state=warning", "warning"],
-    ["", { state: "running" }, "passing"],
-    ["", { state: "critical" }, "critical"],
-    ["state=passing", "state=critical", "passing"],
-  ] as const;
-  for (const [query, body, state] of cases) {
-    assert.equal((await api.send(`POST /services/web/a/beat?${query}`, { body })).status, 200);
-    await until(
-      async () => (await api.send("GET /services/web")).json.instances[0].state === state,
-    );
-  }
+test("a heartbeat's body takes effect or is rejected, which is logged once", async (t) => {
+  const { api, output } = await start(t);
+  for (const id of ["a", "b"])
+    await api.send(`PUT /services/web/${id}`, { body: { address: "10.0.0.7:80", checks: ttl } });
+  const beat = async (target: string, body: string | object) =>
+    (await api.send(`POST /services/web/${target}`, { body })).status;
+  assert.equal(await beat("a/beat", "state=warning&reason=slow&uptime=5"), 200);
+  assert.equal(await beat("a/beat", { state: "down" }), 400);
+  assert.equal(await beat("a/beat?state=passing", "state=critical"), 400);
+  assert.equal(await beat("b/beat", { check: "database" }), 404);
+  await until(async () => /"warning".*"slow"/.test((await api.send("GET /services/web")).text));
+  await until(() => output.join("").includes("web/b has no TTL check"));
+  const lines = output
+    .join("")
+    .split("\n")
+    .filter((line) => line.includes("rejected a heartbeat"));
+  assert.equal(lines.length, 2);
+  assert.match(lines[0]!, /web\/a.*state must be/);
 });
 
 test("instances are registered, checked, drained and deregistered over HTTP", async (t) => {
