@@ -1,11 +1,15 @@
 /** `watch` and `exec-watch`. docs/spec/etcdctl-v2.md 5. */
 
+import { setTimeout } from "node:timers/promises";
 import { childEnvironment } from "../child.ts";
 import type { Call, Run } from "./command.ts";
 import { ExitCode, Failure, keyFailure } from "./failures.ts";
 import { keyPath } from "./key-commands.ts";
-import { type KeyResponse, printResponse, readResponse } from "./response.ts";
+import { KeyWatcher } from "./key-watcher.ts";
+import { printResponse } from "./response.ts";
 import { connectionFailure, synchronise } from "./session.ts";
+
+const RETRY_MS = 500;
 
 export const watch: Run = async (call) => {
   const { args, options, session } = call;
@@ -53,34 +57,33 @@ export const execWatch: Run = async (call) => {
   });
 };
 
-/** Yields every event for the key, using consecutive long-poll requests. */
 async function* events({ session, options, globals }: Call, key: string) {
+  const { client, terminal } = session;
+  const given = client.endpoints;
   await synchronise(session, globals);
-  const { client } = session;
   client.forgetDeadline();
-  const after = options.number("after-index");
-  let waitIndex = after === 0 ? 0 : after + 1;
-  for (;;) {
-    const query = new URLSearchParams({
-      wait: "true",
-      recursive: String(options.flag("recursive")),
-      ...(waitIndex === 0 ? {} : { waitIndex: String(waitIndex) }),
-    });
-    let event: KeyResponse;
-    try {
-      const response = await client.send({
-        method: "GET",
-        path: keyPath(key),
-        query: String(query),
-      });
-      // A member that shuts down closes its watches without sending an event.
-      if (response.status === 200 && response.body.trim() === "") continue;
-      event = readResponse(response);
-    } catch (error) {
-      throw connectionFailure(error, ExitCode.ServerError);
-    }
-    waitIndex = (event.node.modifiedIndex ?? 0) + 1;
-    yield event;
+  const watcher = new KeyWatcher({
+    key,
+    isRecursive: options.flag("recursive"),
+    afterIndex: options.number("after-index"),
+    get: (query) =>
+      client.send({ method: "GET", path: keyPath(key), query: String(new URLSearchParams(query)) }),
+    pause: () => setTimeout(RETRY_MS),
+    async findMembers() {
+      client.useEndpoints([...new Set([...client.endpoints, ...given])]);
+      try {
+        await synchronise(session, globals);
+      } catch (error) {
+        // The watcher has reported the outage, and retries.
+        if (!(error instanceof Failure)) throw error;
+      }
+    },
+    warn: (text) => terminal.writeError(`Warning: ${text}\n`),
+  });
+  try {
+    yield* watcher.events();
+  } catch (error) {
+    throw connectionFailure(error, ExitCode.ServerError);
   }
 }
 

@@ -173,9 +173,10 @@ export class KeysApi {
       isAllowed: () => this.#options.access.stillAllows(exchange, wish),
       ended: () => forget(),
     });
-    const unregister = redirects.whenLost(() => watch.end());
+    // A client without an index would miss the changes before its next watch, so its watch waits.
+    const unregister = request.waitIndex === 0 ? null : redirects.whenLost(() => watch.end());
     const forget = (): void => {
-      unregister();
+      unregister?.();
       this.#watches.delete(watch);
     };
     this.#watches.add(watch);

@@ -235,7 +235,7 @@ for (const fault of ["cut off", "frozen"] as const) {
             request(victimConsul + query),
             request(`${plain}/locks/l?wait=300s`, { method: "POST" }),
             await startEventStream(`${plain}/watch?prefix=a`),
-            await request(`${victim.clientUrl}/v2/keys/a?wait=true`),
+            await request(`${victim.clientUrl}/v2/keys/a?wait=true&waitIndex=1`),
           ]);
     await pause(500);
 
