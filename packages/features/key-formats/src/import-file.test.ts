@@ -173,6 +173,7 @@ test("a syntax error does not quote the value", () => {
     ["k.yaml", "password: |hunter", /extra characters\.$/],
     ["k.yaml", 'password: "a\\Uhunter22"', /Invalid escape sequence\.$/],
     ["k.yaml", "password: @hunter", /reserved character\.$/],
+    ["k.json", "// hunter\n{}", /JSON: Unexpected token '\/'\.$/],
     ["k.json", '{"password": hunter}', /JSON: Unexpected token\.$/],
   ] as const)
     assert.throws(() => imported(text, name), message);
