@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { inspect } from "node:util";
 import { SeededRandom } from "@kvorum/base";
 import { testSeeds } from "@kvorum/base/testing";
 import { isInteger, parse, stringify } from "lossless-json";
-import { ValueError } from "./codecs.ts";
+import { jsonCodec, ValueError } from "./codecs.ts";
 import { LiveValue } from "./recipes/live-value.ts";
 import { Queue } from "./recipes/queue.ts";
 import { SmallEtcd } from "./testing/small-etcd.ts";
@@ -50,14 +51,61 @@ test("a bigint is written as a number, even if BigInt.prototype has a toJSON()",
   await check();
 });
 
-test("the option still rejects values that JSON cannot hold, and is off by default", async () => {
+test("values that JSON cannot hold are rejected next to a bigint too", async () => {
   const { store, json } = connect();
-  for (const value of [undefined, [ID, Number.NaN], { a: new Set([1]) }])
-    await assert.rejects(json.put("k", value), TypeError);
-  await json.put("k", ID);
-  for (const rounding of [store.json(), store.json({ bigint: false }), json.json()]) {
-    assert.equal(await rounding.get("k"), Number(ID));
-    await assert.rejects(rounding.put("k", ID), TypeError);
+  for (const view of [json, store.json()])
+    for (const value of [undefined, [ID, Number.NaN], { a: new Set([1]) }])
+      await assert.rejects(view.put("k", value), TypeError);
+});
+
+test("by default, an integer is a bigint only if a number would change its digits", async () => {
+  const { store } = connect();
+  const own = [1e20, 1e21, 2 ** 53, 2 ** 60, -(2 ** 63), 1.5e300, 0.12345678901234566];
+  await store.json().put("k", [...own, ID, ID + 1n, -ID]);
+  assert.deepEqual(await store.json().get("k"), [...own, ID, ID + 1n, -ID]);
+  await store.json<unknown[]>().update("k", (all) => [all![8], all![7]]);
+  assert.equal(await store.get("k"), `[${ID + 1n},${ID}]`);
+  await store.put("k", `["a\\\\", ${ID}, " \\" ${ID} "]`);
+  assert.deepEqual(await store.json().get("k"), ["a\\", ID, ` " ${ID} `]);
+});
+
+test("a long string of escapes is parsed", () => {
+  const value = ["\n".repeat(6_000_000), ID];
+  const codec = jsonCodec();
+  assert.deepEqual(codec.decode(codec.encode(value)), value);
+});
+
+test("{ bigint: false } rounds reads, but never writes a rounded value back", async () => {
+  const { store, json } = connect();
+  const rounding = store.json({ bigint: false });
+  await json.put("k", [ID]);
+  assert.deepEqual(await rounding.get("k"), [Number(ID)]);
+  await assert.rejects(rounding.put("k", ID), TypeError);
+  const rounded = /ValueError: key "k": .*rounds/;
+  await assert.rejects(
+    rounding.update("k", (ids) => ids),
+    rounded,
+  );
+  await assert.rejects(
+    rounding.atomically((view) => view.get("k")),
+    rounded,
+  );
+  await json.put("k", [2 ** 60, ` ${ID} `]);
+  await rounding.update("k", (ids) => ids);
+});
+
+test("JSON.stringify() of an entry, a change or a queue item has a bigint's digits", async () => {
+  const { json } = connect();
+  const { revision } = await json.put("k", { ids: [ID] });
+  const queue = new Queue(json, "q");
+  await queue.push({ ids: [ID] });
+  const entry = await json.entry("k");
+  assert.match(inspect(entry, { depth: 5 }), new RegExp(`${ID}n`));
+  for (const results of [[entry], json.watch("k", { from: revision }), queue.take()]) {
+    for await (const result of results) {
+      assert.deepEqual(JSON.parse(JSON.stringify(result)).value, { ids: [`${ID}`] });
+      break;
+    }
   }
 });
 
@@ -88,7 +136,6 @@ test("a validator receives bigints", async () => {
   const ids = store.json((value): value is bigint => typeof value === "bigint", { bigint: true });
   await ids.put("k", ID);
   assert.equal(await ids.update("k", (id) => id! + 1n), ID + 1n);
-  // These are also the digits of the rounded number, which the default view would restore.
   await ids.update("k", () => BigInt(String(Number(ID))));
   assert.equal(await store.get("k"), String(Number(ID)));
   await store.put("k", "1");
@@ -101,13 +148,6 @@ test("json() rejects mistaken options", () => {
   assert.throws(() => store.json({ bigint: "yes" } as never), /bigint must be true or false/);
   assert.throws(() => store.json({ type: "object" } as never), /the validator must be/);
   assert.throws(() => store.json(() => true, true as never), /options must be an object/);
-});
-
-test("the default view's error for close integers names the option", async () => {
-  const { store, json } = connect();
-  await json.put("k", [ID, ID + 1n]);
-  const removal = store.json<number[]>().update("k", (ids) => ids!.slice(1));
-  await assert.rejects(removal, /ValueError: .*etcd\.json\(\{ bigint: true \}\)/);
 });
 
 interface Row {

@@ -2,6 +2,7 @@
 
 import { bytesToHex } from "@kvorum/base";
 import type { mvccpb } from "@kvorum/proto";
+import { withDecimalStrings } from "./bigint-json.ts";
 import { type Codec, ValueError } from "./codecs.ts";
 import { type KeySpace, keyText } from "./keys.ts";
 
@@ -56,15 +57,17 @@ export class Entry<Value = string> {
   }
 
   /**
-   * Returns the entry as plain data, for `JSON.stringify()` and `console.log()`. The lease ID is
-   * formatted as a hexadecimal string. A key or value that cannot be decoded is also formatted as
-   * hexadecimal.
+   * Returns the entry as plain data, for `JSON.stringify()`. A bigint in the value is a decimal string.
+   * The lease ID is a hexadecimal string, and so is a key or value that cannot be decoded.
    */
   toJSON(): object {
+    return this.#dataWith(withDecimalStrings(printableValue(this)));
+  }
+
+  #dataWith(value: unknown): object {
     const { revision, createRevision, version } = this;
     const lease = this.lease === null ? {} : { lease: this.lease.toString(16) };
-    const key = printableKey(this.keyBytes);
-    return { key, value: this.#printableValue(), revision, createRevision, version, ...lease };
+    return { key: printableKey(this.keyBytes), value, revision, createRevision, version, ...lease };
   }
 
   #decode(): Value {
@@ -75,17 +78,18 @@ export class Entry<Value = string> {
     }
   }
 
-  #printableValue(): unknown {
-    try {
-      return this.value;
-    } catch {
-      // An application's codec may throw anything.
-      return `0x${bytesToHex(this.valueBytes)}`;
-    }
-  }
-
   [Symbol.for("nodejs.util.inspect.custom")](): object {
-    return this.toJSON();
+    return this.#dataWith(printableValue(this));
+  }
+}
+
+/** @internal */
+export function printableValue(entry: Entry<unknown>): unknown {
+  try {
+    return entry.value;
+  } catch {
+    // An application's codec may throw anything.
+    return `0x${bytesToHex(entry.valueBytes)}`;
   }
 }
 

@@ -355,13 +355,15 @@ scenario(
   async (etcd) => {
     const objects = etcd.json<{ n: number }>();
     await objects.put("k", { n: 1 });
-    const warned = once(process, "warning");
-    await etcd.bytes().update("k", (bytes) => void bytes!.fill(0));
-    assert.match((await warned)[0].message, /did not return it/);
-    await objects.update("k", (stock) => {
-      stock!.n -= 2;
-      return stock!.n < 0 ? undefined : stock;
-    });
+    const isDropped = typeError(/did not return it/);
+    await assert.rejects(
+      etcd.bytes().update("k", (bytes) => void bytes!.fill(0)),
+      isDropped,
+    );
+    await assert.rejects(
+      objects.update("k", (stock) => void stock!.n--),
+      isDropped,
+    );
     assert.deepEqual(await objects.update("k", () => undefined), { n: 1 });
     assert.equal((await etcd.bytes().update("k", () => undefined))?.length, 7);
 
@@ -448,6 +450,4 @@ scenario("a read returns the stored value, and never the caller's object", async
       assert.deepEqual([initial, await view.get("k")], [{ tags: [] }, { tags: [] }]);
     });
   }
-  const objects = etcd.json<{ tags: string[] }>();
-  assert.deepEqual(await objects.update("k", (value) => void value!.tags.push("x")), { tags: [] });
 });

@@ -84,7 +84,7 @@ export class FencedWriter {
     readRevision: number,
     call: CallOptions,
   ): Promise<readonly unknown[]> {
-    for (let revision = readRevision; ; ) {
+    for (let revision = readRevision; ;) {
       const isUnchanged = { key: FENCE, is: "<", revision: revision + 1 } as const;
       const outcome = await this.#keys.transaction(
         { if: [isUnchanged], do: operations, else: [{ get: FENCE }] },

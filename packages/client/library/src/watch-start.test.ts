@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Topic } from "./recipes/topic.ts";
+import type { Store } from "./store.ts";
+import { SmallEtcd } from "./testing/small-etcd.ts";
+
+async function firstRevision(changes: AsyncIterable<{ revision: number }>): Promise<number> {
+  for await (const { revision } of changes) return revision;
+  assert.fail("the iteration has finished");
+}
+
+test("a watch and a subscription report the writes before their iteration, but none before their creation", async () => {
+  const etcd = new SmallEtcd();
+  const [{ store }, { store: other }] = [etcd.connect(), etcd.connect()];
+  await store.put("k", "old");
+  const all = [store.watch("k"), new Topic(store, "k").subscribe()];
+  await store.delete("missing");
+  assert.deepEqual(etcd.calls, ["Put", "Range", "DeleteRange"]);
+  const { revision } = await other.put("k", "new");
+  await other.put("k", "newer");
+  for (const changes of all) assert.equal(await firstRevision(changes), revision);
+});
+
+const LATER_CALLS: Record<string, (store: Store) => Promise<unknown>> = {
+  put: (store) => store.put("k", "new"),
+  delete: (store) => store.delete("k"),
+  transaction: (store) => store.transaction({ do: [{ put: "k", value: "new" }] }),
+  get: (store) => store.get("k"),
+};
+
+for (const [name, call] of Object.entries(LATER_CALLS)) {
+  test(`${name}() determines the start if the watch's own read fails`, async () => {
+    const etcd = new SmallEtcd();
+    const [{ store }, { store: other }] = [etcd.connect(), etcd.connect()];
+    const { revision } = await store.put("k", "old");
+    etcd.onCall = () => {
+      etcd.onCall = () => {};
+      throw new Error("the read is lost");
+    };
+    const watch = store.watch("k");
+    await call(store);
+    await other.put("k", "newer");
+    assert.equal(await firstRevision(watch), revision + 1);
+  });
+}
+
+test("a watch stops while its read is pending, if its signal is aborted", async () => {
+  const etcd = new SmallEtcd();
+  etcd.silent.add("a:1");
+  const stop = new AbortController();
+  const next = etcd.connect().store.watch("k", { signal: stop.signal }).revisions().next();
+  await etcd.time.advanceSettled(0);
+  stop.abort();
+  assert.equal((await next).done, true);
+});
