@@ -11,7 +11,7 @@ import { root } from "./workspaces.mjs";
 
 await installAndBuild();
 if (hasReleaseRuntime) {
-  process.env.PATH = `${nodeDirectory("release")}${delimiter}${process.env.PATH}`;
+  process.env.PATH = `${nodeDirectory()}${delimiter}${process.env.PATH}`;
 } else console.error(`bench: there is no release for this platform; using ${process.version}`);
 unsetExtraCaCertificates();
 run("node", [join(root, "packages/testing/bench/dist/main.js"), ...process.argv.slice(2)]);

@@ -20,7 +20,7 @@ const options = {
   bundle: true,
   platform: "node",
   conditions: [SOURCE_CONDITION],
-  target: "node20",
+  target: "es2025",
   define: { BUILD_COMMIT: JSON.stringify(commit) },
   // Minify, because kvorum-client contains both formats. Keep names so that stack traces stay readable.
   minify: true,

@@ -40,7 +40,7 @@ export function commonOptions(plugins) {
     conditions: [SOURCE_CONDITION, "module"],
     bundle: true,
     platform: "node",
-    target: "node20",
+    target: "node26",
     external: externalPackages(),
     define: { "import.meta.url": "bundleUrl", BUILD_COMMIT: JSON.stringify(commit) },
     plugins: [...plugins, directAddons, lazyBuiltins],

@@ -28,7 +28,7 @@
     const { sources, rows } = tables.get(file);
     const position = frame.getPosition();
     let low = 0;
-    for (let high = rows.length / ROW_BYTES; high - low > 1; ) {
+    for (let high = rows.length / ROW_BYTES; high - low > 1;) {
       const middle = (low + high) >>> 1;
       if (rows.readUInt32LE(middle * ROW_BYTES) <= position) low = middle;
       else high = middle;

@@ -13,9 +13,6 @@ function readPlan(args) {
     process.exit(0);
   }
   try {
-    if (Number.parseInt(process.versions.node, 10) < 24) {
-      throw new Error("the tests run without a build, which requires Node.js 24 or later");
-    }
     return planMutation(args, process.env.INIT_CWD);
   } catch (error) {
     console.error(`npm run mutate: ${error.message}\n\n${USAGE}`);

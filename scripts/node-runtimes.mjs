@@ -1,5 +1,5 @@
-// Downloads the versions of Node.js that are shipped and tested. As a command, takes a name from
-// `versions` and prints the directory of that `node`, for use in PATH.
+// Downloads the Node.js that a release includes. As a command, prints the directory of that `node`,
+// for use in PATH.
 
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
@@ -12,20 +12,16 @@ import { output } from "./setup.mjs";
 const require = createRequire(import.meta.url);
 const runtime = require("./release/runtime.json");
 
-export const versions = {
-  release: runtime.version,
-  oldest: require("../package.json").engines.node.replace(">=", ""),
-  newest: "26.15.1",
-};
+export const releaseVersion = runtime.version;
 
 export const hasReleaseRuntime = process.platform === "linux" && process.arch in runtime.integrity;
 
 /**
- * Downloads Node.js for Linux from the npm registry, unless it is in `parent` already. The release's
- * version must match the digest in runtime.json. Returns a directory with bin/node and LICENSE.
+ * Downloads Node.js for Linux from the npm registry, unless it is in `parent` already. It
+ * must match the digest in runtime.json. Returns a directory with bin/node and LICENSE.
  */
-export function fetchNode(arch, parent, version = versions.release) {
-  const wanted = `node-linux-${arch}@${version}`;
+export function fetchNode(arch, parent) {
+  const wanted = `node-linux-${arch}@${releaseVersion}`;
   const folder = join(parent, wanted);
   if (existsSync(folder)) return folder;
   mkdirSync(parent, { recursive: true });
@@ -34,7 +30,7 @@ export function fetchNode(arch, parent, version = versions.release) {
     const options = ["--loglevel=error", "--prefer-offline", "--pack-destination", work];
     const tarball = join(work, output("npm", ["pack", ...options, wanted]).trim());
     const digest = createHash("sha512").update(readFileSync(tarball)).digest("base64");
-    if (version === versions.release && `sha512-${digest}` !== runtime.integrity[arch]) {
+    if (`sha512-${digest}` !== runtime.integrity[arch]) {
       throw new Error(`${wanted}: checksum mismatch`);
     }
     output("tar", ["-xzf", tarball, "-C", work, "package/bin/node", "package/LICENSE"]);
@@ -46,10 +42,9 @@ export function fetchNode(arch, parent, version = versions.release) {
 }
 
 /** Returns the directory of a cached `node` for this host. */
-export function nodeDirectory(name) {
-  if (!Object.hasOwn(versions, name)) throw new Error(`expected one of ${Object.keys(versions)}`);
+export function nodeDirectory() {
   const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "kvorum-node");
-  return join(fetchNode(process.arch, cache, versions[name]), "bin");
+  return join(fetchNode(process.arch, cache), "bin");
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) console.log(nodeDirectory(process.argv[2]));
+if (process.argv[1] === fileURLToPath(import.meta.url)) console.log(nodeDirectory());

@@ -17,12 +17,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && '["drills", "explore"]' || '["product", "harnesses", "runtimes"]') }}
+        part: ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && '["drills", "explore"]' || '["product", "harnesses"]') }}
     runs-on: ubuntu-latest
     # The tests compare with Debian's packages, and need root to create network namespaces.
-    # .ci/run downloads the versions of Node.js that it tests.
+    # .ci/run downloads the release's Node.js.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     timeout-minutes: ${{ matrix.part == 'drills' && 180 || matrix.part == 'explore' && 60 || 45 }}
     steps:
@@ -59,7 +59,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       # This runs first, so that npm start has to install and build.
       - name: npm start
         run: node scripts/platform/npm-start.mjs

@@ -25,7 +25,7 @@ jobs:
     runs-on: ubuntu-latest
     # mmdebstrap builds the image from Debian's packages, and needs Debian's keys.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     timeout-minutes: 45
     permissions:
@@ -78,7 +78,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
           registry-url: ${{ env.NPM_REGISTRY }}
       - uses: actions/download-artifact@v4
         with:

@@ -1,5 +1,5 @@
 // A complete service: typed configuration that reloads, an election, and a graceful shutdown.
-// Compile and test it, and then start several instances. Node.js 24 also runs this file directly.
+// Compile and test it, and then start several instances. Node.js also runs this file directly.
 //
 //   npx tsc -p examples/typescript-service
 //   node --test examples/typescript-service/dist/service.test.mjs

@@ -91,7 +91,7 @@ function print(name, { state, seconds, ciCommit }) {
 
 const isPending = (name) => resultOf(name).state !== "passed";
 const isDue = (name) => CHECKS[name].always || isPending(name);
-const env = { ...process.env, PATH: `${nodeDirectory("release")}${delimiter}${process.env.PATH}` };
+const env = { ...process.env, PATH: `${nodeDirectory()}${delimiter}${process.env.PATH}` };
 
 /** Returns whether an npm script succeeded. */
 async function npmRun({ args, variables }, stdio = "inherit") {

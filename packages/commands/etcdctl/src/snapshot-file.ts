@@ -52,7 +52,7 @@ export class SnapshotFile {
     attempt(
       "could not write snapshot",
       () => {
-        for (let at = 0; at < bytes.length; ) at += writeSync(this.#descriptor, bytes, at);
+        for (let at = 0; at < bytes.length;) at += writeSync(this.#descriptor, bytes, at);
       },
       `write ${this.partPath}`,
     );

@@ -117,7 +117,7 @@ test("clients of Go and Kvorum proxies see a single history", {
     };
     const work = async (client: Client, i: number): Promise<void> => {
       const WRITES = 20;
-      for (let writes = 0; writes < WRITES; ) {
+      for (let writes = 0; writes < WRITES;) {
         const key = KEYS[(writes + i) % KEYS.length]!;
         for (let reads = 0; reads < 8; reads++) {
           const sinceRevision = revision;

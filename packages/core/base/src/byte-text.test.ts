@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesToText, byteToText, textToBytes } from "./byte-text.ts";
 
 const seed = 20261120;
 
-test(`bytesToText() and textToBytes() round-trip any bytes (seed ${seed})`, () => {
-  fc.assert(
+test(`bytesToText() and textToBytes() round-trip any bytes (seed ${seed})`, async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       assert.deepEqual(textToBytes(bytesToText(bytes)), new Uint8Array(bytes));
     }),

@@ -19,7 +19,7 @@ export function bytesToText(bytes: Uint8Array): string {
       return text;
   }
   let result = "";
-  for (let i = 0; i < bytes.length; ) {
+  for (let i = 0; i < bytes.length;) {
     const length = sequenceLength(bytes, i);
     if (length === 0) {
       result += String.fromCharCode(ESCAPE_BASE + bytes[i]!);

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesToText } from "./byte-text.ts";
 import { utf8ToBytes } from "./bytes.ts";
 import { quoteBytes, quotedEnd, quoteText, unquote } from "./go-quote.ts";
 
 const seed = 3701;
 
-test(`unquote() undoes quoteBytes() for any bytes (seed ${seed})`, () => {
-  fc.assert(
+test(`unquote() undoes quoteBytes() for any bytes (seed ${seed})`, async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 30 }), (bytes) => {
       const quoted = quoteBytes(bytes);
       const text = unquote(quoted);

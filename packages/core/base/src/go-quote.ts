@@ -20,7 +20,7 @@ const SHORT_ESCAPES: { readonly [code: number]: string } = {
 /** Returns `bytes` in double quotes. Printable Unicode is kept and everything else is escaped. */
 export function quoteBytes(bytes: Uint8Array): string {
   let result = '"';
-  for (let i = 0; i < bytes.length; ) {
+  for (let i = 0; i < bytes.length;) {
     const length = sequenceLength(bytes, i);
     if (length === 0) {
       result += `\\x${hex(bytes[i]!, 2)}`;
@@ -96,7 +96,7 @@ export function unquote(quoted: string): string | null {
   if (quoted[0] === "`") return inner.includes("`") ? null : inner.replaceAll("\r", "");
   if (quoted[0] !== '"') return null;
   let result = "";
-  for (let i = 0; i < inner.length; ) {
+  for (let i = 0; i < inner.length;) {
     const character = inner[i]!;
     if (character === '"' || character === "\n") return null;
     if (character !== "\\") {

@@ -33,7 +33,7 @@ export {
 export { servingLimitation } from "./tls/limitations.ts";
 export { isIssuer } from "./tls/local-chain.ts";
 export { normalizeTlsCredentials, type TlsCredentials } from "./tls/normalize.ts";
-export { onChainBudgetExhausted, verifyPeer, withTlsPrefix } from "./tls/peer-chain.ts";
+export { verifyPeer, withTlsPrefix } from "./tls/peer-chain.ts";
 export { encodeCertificates, pemCertificates } from "./tls/pem.ts";
 export { defaultCas, systemCas } from "./tls/system-cas.ts";
 export { type Certificate, parseCertificate, parseName } from "./x509/certificate.ts";

@@ -148,8 +148,7 @@ export type PeerMaintenance = "Status" | "Defragment";
 
 /** The encoded response, or the gRPC status and message of a failed call. */
 export type MaintenanceResult =
-  | { readonly response: Uint8Array }
-  | { readonly status: number; readonly message: string };
+  { readonly response: Uint8Array } | { readonly status: number; readonly message: string };
 
 export interface RequestLimits {
   readonly timeoutMs: number;

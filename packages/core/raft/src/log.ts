@@ -302,7 +302,7 @@ export class RaftLog {
     test: (entry: Entry) => boolean,
     range: { readonly to: number; readonly pageBytes: number },
   ): boolean {
-    for (let from = this.applied + 1; from <= range.to; ) {
+    for (let from = this.applied + 1; from <= range.to;) {
       const page = this.slice({ from, to: range.to + 1, maxBytes: range.pageBytes });
       if (typeof page === "string") {
         throw new AssertionError(`committed entries from ${from} are ${page}`);

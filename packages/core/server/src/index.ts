@@ -28,7 +28,6 @@ export { registerProcessMetrics } from "./metrics/process-metrics.ts";
 export {
   allocatorTrimmer,
   exitImmediately,
-  replaceProcess,
   shortenTimeSlice,
 } from "./process/c-library.ts";
 export { PANIC_EXIT_CODE, StartRefused } from "./process/startup-error.ts";

@@ -40,7 +40,7 @@ function coldStore() {
   /** Runs the steps with a cold cache, and checks that each one is short. */
   const runCold = <Result>(steps: Generator<void, Result>): Result => {
     backend.readMs = COLD_READ_MS;
-    for (const firstMs = backend.nowMs(); ; ) {
+    for (const firstMs = backend.nowMs(); ;) {
       const startMs = backend.nowMs();
       const step = steps.next();
       assert.ok(backend.nowMs() - startMs <= MAX_SLICE_MS, `${backend.nowMs() - startMs} ms`);

@@ -389,7 +389,7 @@ test("the search route pages backward through rotated files, with filters", asyn
   await records();
   const all = async (query: string) => {
     const found: { seq: number; method: string }[] = [];
-    for (let cursor = ""; ; ) {
+    for (let cursor = ""; ;) {
       const page = JSON.parse(await send("GET", `${url}/api/v1/audit?${query}${cursor}`));
       found.push(...page.records);
       if (page.next === null) return found;

@@ -53,7 +53,7 @@ test("in 60 days, the archive, the WALs and the time marks stop growing", async 
     "marks",
     "timers",
   ] as const) {
-    const counts = days.map((day) => day[name]);
+    const counts: number[] = days.map((day) => day[name]);
     const [earlier, later] = [Math.max(...counts.slice(20, 40)), Math.max(...counts.slice(40))];
     t.diagnostic(`${name}: at most ${earlier}, then ${later}`);
     assert.ok(earlier > 0 && later <= 1.05 * earlier + 2, `${name} by day: ${counts}`);

@@ -67,7 +67,7 @@ async function list(session: Session, client: Client, prefix: Uint8Array, depth:
     if (level < depth) items.push({ path: Buffer.from(key), level });
   }
   let { start, end } = ofPrefix(prefix);
-  for (let [revision, limit] = [0, MIN_PAGE_KEYS]; ; ) {
+  for (let [revision, limit] = [0, MIN_PAGE_KEYS]; ;) {
     const { header, kvs, more } = await client.unary(kv.range, {
       ...toRequest({ start, end }),
       revision,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseEnv } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { withAdvice } from "./format-error.ts";
 import { entriesOf, parseImport } from "./import-file.ts";
 
@@ -118,7 +118,7 @@ test("a .properties or .env file with another meaning in JSON or YAML needs a fo
   assert.deepEqual(read("a: 1\na: 2", "a.properties"), { a: "2" });
 });
 
-test("any escaped property is read back", () => {
+test("any escaped property is read back", async () => {
   const texts = fc
     .array(fc.constantFrom(..."an u\\\"'#!=:$é\t\n\r\u2028"))
     .map((all) => all.join(""));
@@ -127,10 +127,10 @@ test("any escaped property is read back", () => {
     const escaped = quoted.slice(1, -1).replaceAll(" ", "\\\n \\ ");
     assert.deepEqual(read(`a=${escaped}\nb=1`, "-", "properties"), { a, b: "1" });
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
-test("a .env file is read as Node reads it, or rejected", () => {
+test("a .env file is read as Node reads it, or rejected", async () => {
   const pieces = [..."anrt$= \t\u00a0\\\\\"'`", " #", "\nB=b"];
   const quotes = fc.constantFrom("", '"', "'", "`");
   let accepted = 0;
@@ -148,7 +148,7 @@ test("a .env file is read as Node reads it, or rejected", () => {
     assert.deepEqual(values, { ...parseEnv(text) });
     accepted++;
   });
-  fc.assert(property, { seed: 1, numRuns: 2000 });
+  await fc.assert(property, { seed: 1, numRuns: 2000 });
   assert.ok(accepted > 1000, `${accepted} files`);
   assert.deepEqual(read("A=`'b' #\nB=\"c\"`", ".env"), { A: "'b' #\nB=\"c\"" });
 });

@@ -8,7 +8,7 @@ import { basic, enableAuth, type PlainClient, startWithApi } from "@kvorum/testk
 /** Follows the cursors of a listing, and returns the items in `field` of all pages. */
 async function allPages(api: PlainClient, line: string, field: string, headers = {}) {
   const items = [];
-  for (let cursor = ""; ; ) {
+  for (let cursor = ""; ;) {
     const { json } = await api.send(`${line}${cursor}`, { headers });
     items.push(...json[field]);
     if (json.cursor === null) return items;

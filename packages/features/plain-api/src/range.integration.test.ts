@@ -8,7 +8,7 @@ async function listAll(api: PlainClient, query: string, sent: Sent = {}): Promis
   const bytes = (text: string, encoding: BufferEncoding) =>
     Buffer.from(text, encoding).toString("latin1");
   const items: string[] = [];
-  for (let target: string | undefined = `range?${query}`; target !== undefined; ) {
+  for (let target: string | undefined = `range?${query}`; target !== undefined;) {
     const { json, headers, text } = await api.send(`GET /${target}`, sent);
     assert.ok(json.entries, text);
     for (const { key, keyBase64 } of json.entries)

@@ -8,7 +8,7 @@ type Item = { key: string; revision: number; type: string; value: string; count:
 async function allPages(api: PlainClient, line: string, field: string): Promise<Item[]> {
   const items: Item[] = [];
   const parameter = field === "deletions" ? "before" : "cursor";
-  for (let next = ""; ; ) {
+  for (let next = ""; ;) {
     const { json, status } = await api.send(line + next);
     assert.equal(status, 200);
     items.push(...json[field]);

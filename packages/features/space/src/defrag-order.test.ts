@@ -5,12 +5,7 @@ import type { MemberReport, PublishedStatus } from "@kvorum/server-core/extensio
 import { defragClearance } from "./defrag-order.ts";
 
 type Description =
-  | "unsupported"
-  | "unreachable"
-  | "idle"
-  | "queued"
-  | "defragment"
-  | Partial<PublishedStatus>;
+  "unsupported" | "unreachable" | "idle" | "queued" | "defragment" | Partial<PublishedStatus>;
 
 /** `members` describes the members with IDs 1, 2 and so on. Member 1 is the leader. */
 function clearance(

@@ -123,7 +123,7 @@ test("a restart with --auto-space-recovery clears NOSPACE while auth is enabled"
   const programs = clusterPrograms(["kvorum"]);
   await withCluster({ programs, flags: [QUOTA, "--bcrypt-cost=4"] }, async ({ members }) => {
     const member = members[0]!;
-    for (let count = 0; await put(member, count); ) count++;
+    for (let count = 0; await put(member, count);) count++;
     await invoke(member, "Auth/UserAdd", { name: "root", password: "pw" });
     await invoke(member, "Auth/UserGrantRole", { user: "root", role: "root" });
     await invoke(member, "Auth/AuthEnable", {});

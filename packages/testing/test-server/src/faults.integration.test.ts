@@ -171,7 +171,7 @@ function assertOneAtATime(history: readonly string[], log: string): void {
 
 async function makeTrouble(server: TestEtcd, random: SeededRandom): Promise<void> {
   const names = server.members.map(({ name }) => name);
-  for (let leftMs = minutes * 60_000; leftMs > 0; ) {
+  for (let leftMs = minutes * 60_000; leftMs > 0;) {
     const member = random.pick(server.members);
     const others = names.filter((name) => name !== member.name);
     const [begin, end] = random.pick([

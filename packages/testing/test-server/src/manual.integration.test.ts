@@ -82,7 +82,7 @@ for (const [at, [, code]] of [...manual.matchAll(/```ts\n(.*?)```/gs)].entries()
     const file = join(directory, `example-${at}.mjs`);
     const { code: compiled } = transformSync(
       text.replace("CLIENT", JSON.stringify(modules["kvorum"])),
-      { loader: "ts", target: "node20" },
+      { loader: "ts", target: "node26" },
     );
     writeFileSync(file, compiled);
     const { run } = (await import(pathToFileURL(file).href)) as {

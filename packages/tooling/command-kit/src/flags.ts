@@ -254,7 +254,7 @@ function parseList(text: string): readonly string[] {
 function splitList(text: string): readonly string[] {
   if (text === "") return [];
   const items: string[] = [];
-  for (let i = 0; i <= text.length; ) {
+  for (let i = 0; i <= text.length;) {
     if (text[i] === '"') {
       const match = /^"((?:[^"]|"")*)"(?=,|$)/.exec(text.slice(i));
       if (match === null) {

@@ -75,7 +75,7 @@ export function processArguments(): string[] {
     return decoded; // Without /proc, the original bytes cannot be recovered.
   }
   const all: string[] = [];
-  for (let start = 0; start < raw.length; ) {
+  for (let start = 0; start < raw.length;) {
     const end = raw.indexOf(0, start);
     all.push(bytesToText(raw.subarray(start, end < 0 ? raw.length : end)));
     start = (end < 0 ? raw.length : end) + 1;
@@ -117,7 +117,7 @@ export class ProcessTerminal implements Terminal {
 
   readInput(maxBytes = Infinity): Uint8Array {
     const parts: Uint8Array[] = [];
-    for (let bytes = 0; bytes <= maxBytes; ) {
+    for (let bytes = 0; bytes <= maxBytes;) {
       const chunk = readChunk(1 << 16);
       if (chunk.length === 0) break;
       // Copy the chunk, so that a short read does not retain the whole buffer.

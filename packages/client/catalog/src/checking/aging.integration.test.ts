@@ -27,7 +27,7 @@ test("in 60 days of deployments and failures, the catalog's keys, tables and tim
     });
   }
   for (const name of ["keys", "bytes", "instances", "timers"] as const) {
-    const counts = days.map((day) => day[name]);
+    const counts: number[] = days.map((day) => day[name]);
     assert.ok(
       Math.max(...counts.slice(40)) <= 1.05 * Math.max(...counts.slice(10, 30)),
       `${name} by day: ${counts}`,

@@ -6,7 +6,7 @@
  * an incremental collection.
  */
 
-import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
+import { constants, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import { nodeOptions, processHeap, v8FlagValue } from "@kvorum/server-core";
 import { HeapLoad } from "./heap-load.ts";
@@ -102,7 +102,7 @@ export function fitHeapToLoad(v8: Pick<V8Flags, "set">): void {
 }
 
 function kindOf(entry: object): number {
-  return (entry as { detail: NodeGCPerformanceDetail }).detail.kind;
+  return (entry as { detail: { kind: number } }).detail.kind;
 }
 
 /** `retainedBytes` is the memory that only a full collection frees: the old generation and buffers. */

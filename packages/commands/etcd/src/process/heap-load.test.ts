@@ -7,7 +7,7 @@ function setUp() {
   const load = new HeapLoad(0);
   let nowMs = 0;
   return (share: number, durationMs: number, idleShare = 0.3): boolean => {
-    for (const endMs = nowMs + durationMs; nowMs < endMs; ) {
+    for (const endMs = nowMs + durationMs; nowMs < endMs;) {
       nowMs += 100;
       load.idled(100 * idleShare);
       load.collected((share * HEAVY_BYTES_PER_SECOND) / 10, nowMs);

@@ -9,7 +9,7 @@
 
 import { totalmem } from "node:os";
 import { isAbsolute } from "node:path";
-import { cgroupMemoryLimit, nodeOptions, replaceProcess, v8FlagValue } from "@kvorum/server-core";
+import { cgroupMemoryLimit, nodeOptions, v8FlagValue } from "@kvorum/server-core";
 
 const MIB = 2 ** 20;
 /**
@@ -72,10 +72,8 @@ export function sizeHeap(): void {
   const isSea = process.getBuiltinModule("node:sea").isSea();
   const [flags, inherited] = isSea ? [[], [...old, ...young]] : [young, old];
   const options = [process.env["NODE_OPTIONS"] ?? "", ...inherited].join(" ").trim();
-  replaceProcess([process.execPath, ...process.execArgv, ...flags, ...process.argv.slice(1)], {
-    ...process.env,
-    NODE_OPTIONS: options,
-  });
+  const argv = [process.execPath, ...process.execArgv, ...flags, ...process.argv.slice(1)];
+  process.execve?.(process.execPath, argv, { ...process.env, NODE_OPTIONS: options });
 }
 
 /**

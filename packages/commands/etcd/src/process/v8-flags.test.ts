@@ -7,11 +7,11 @@ test("a worker starts with V8's default flags, and the changed flags are then re
     import { once } from "node:events";
     import { cachedDataVersionTag as tag } from "node:v8";
     import { Worker } from "node:worker_threads";
-    import { thresholdsOf } from ${JSON.stringify(new URL("./compilation.js", import.meta.url))};
+    import { THRESHOLDS } from ${JSON.stringify(new URL("./compilation.js", import.meta.url))};
     import { V8Flags } from ${JSON.stringify(new URL("./v8-flags.js", import.meta.url))};
     const initial = tag();
     const v8 = new V8Flags();
-    for (const flag of thresholdsOf(process.versions.v8).flags) v8.set(flag);
+    for (const flag of THRESHOLDS) v8.set(flag);
     v8.set({ name: "heap-growing-percent", value: 300, defaultValue: 0 });
     const changed = tag();
     const code = \`import { parentPort } from "node:worker_threads"; parentPort.postMessage(null);\`;

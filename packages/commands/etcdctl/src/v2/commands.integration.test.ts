@@ -234,7 +234,7 @@ async function baseOf({ endpoint }: MemberProcess): Promise<number> {
     return Number(response.headers.get("x-etcd-index"));
   };
   // Startup is complete once the index stops changing.
-  for (let before = -1; ; ) {
+  for (let before = -1; ;) {
     const index = await read();
     if (index === before) return index;
     before = index;

@@ -12,8 +12,7 @@ export interface WrittenKeys {
 
 /** A write that was applied. */
 export type KeyChange =
-  | { readonly name: string; readonly put: pb.PutRequest }
-  | { readonly deleted: Interval };
+  { readonly name: string; readonly put: pb.PutRequest } | { readonly deleted: Interval };
 
 /** Returns all keys that `operations` could write, on any branch of their transactions. */
 export function writtenKeys(operations: readonly pb.RequestOp[]): WrittenKeys {

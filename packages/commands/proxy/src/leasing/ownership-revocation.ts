@@ -122,7 +122,7 @@ export class OwnershipRevocation {
   async #ownersIn(range: Interval, call: CallContext): Promise<Owners> {
     const { cluster, records, session } = this.#options;
     const own: Owners["own"][number][] = [];
-    for (let rest = range; ; ) {
+    for (let rest = range; ;) {
       const response = await cluster.kv(kv.range, records.list(rest), call);
       const found = records.readList(response, session.lease);
       own.push(...found.own);

@@ -119,7 +119,7 @@ test("the response frames do not depend on how the input is chunked", () => {
     const expected = outcome(whole);
     for (const maxPiece of [1, 7, 60, 1_000]) {
       const cut = new ServerHarness({ routes: echoRoutes(), isRaw: true });
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const part = 1 + random.below(maxPiece);
         // Overwrite the chunk afterwards to detect any retained view of it.
         const chunk = bytes.slice(at, at + part);

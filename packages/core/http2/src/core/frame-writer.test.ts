@@ -26,7 +26,7 @@ function written(write: (frames: FrameWriter) => void): Uint8Array {
 function headersOf(bytes: Uint8Array, block: Uint8Array): string[] {
   const seen: string[] = [];
   let taken = 0;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = bytes[at]! * 65_536 + bytes[at + 1]! * 256 + bytes[at + 2]!;
     seen.push(Buffer.from(bytes.subarray(at, at + 9)).toString("hex"));
     const payload = bytes.subarray(at + 9, at + 9 + length);

@@ -192,7 +192,7 @@ export class SendFlow {
     let frameLeft = 0;
     let left = total;
     for (const part of parts) {
-      for (let at = 0; at < part.length; ) {
+      for (let at = 0; at < part.length;) {
         if (frameLeft === 0) {
           frameLeft = Math.min(max, left);
           const flags = endsStream && frameLeft === left ? FLAG_END_STREAM : 0;

@@ -82,7 +82,7 @@ test("messages keep arriving wherever the window runs out, even inside a length 
     const count = Math.ceil((3 * windowBytes) / one.length);
     const all = concatBytes(Array.from({ length: count }, () => one));
     let credit = windowBytes;
-    for (let sent = 0; sent < all.length; ) {
+    for (let sent = 0; sent < all.length;) {
       assert.ok(credit > 0, `${messageBytes} bytes: no credit after ${sent} of ${all.length}`);
       const end = Math.min(all.length, sent + credit, sent + 16_384);
       harness.send(frame(DATA, 0, 1, all.subarray(sent, end)));

@@ -62,7 +62,7 @@ function sendRequest(context: TestContext, server: Http2Server, path: string): Q
 
 test("a large response to a fast client is written over several event-loop iterations", async (context) => {
   const socket = sendRequest(context, largeResponseServer(), "/t.S/Large");
-  for (let before = 0; before < 16 * MIB; ) {
+  for (let before = 0; before < 16 * MIB;) {
     const turnBytes = socket.takenBytes - before;
     assert.ok(turnBytes > 0 && turnBytes < 2 * MIB, `${turnBytes} bytes in one turn`);
     before = socket.takenBytes;

@@ -135,7 +135,7 @@ export class MemoryStore {
     this.#wakeWatchers.add(wake);
     signal.addEventListener("abort", wake);
     try {
-      for (let next = request.startRevision; ; ) {
+      for (let next = request.startRevision; ;) {
         signal.throwIfAborted();
         const response = { ...pb.createWatchResponse(), header: this.#header };
         const compactRevision = next <= this.#compactRevision ? this.#compactRevision : 0;

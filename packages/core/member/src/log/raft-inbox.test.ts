@@ -227,7 +227,7 @@ test("proposals that raft rejects fail immediately, and held forwarded proposals
   queue.propose();
   node.leadTransferee = 2n;
   const entry = { ...raftpb.createEntry(), Data: new Uint8Array(20 << 20) };
-  for (held = 0; queue.hold({ ...forwarded, entries: [entry] }); ) held++;
+  for (held = 0; queue.hold({ ...forwarded, entries: [entry] });) held++;
   assert.equal(held, 3);
 });
 

@@ -1,14 +1,13 @@
 /** Builds certificates and CRLs for tests, including invalid ones that libraries refuse to build. */
 
-import {
-  constants,
-  createHash,
-  generateKeyPairSync,
-  type KeyPairKeyObjectResult,
-  sign,
-} from "node:crypto";
+import { constants, createHash, generateKeyPairSync, type KeyObject, sign } from "node:crypto";
 import { CERTIFICATE, encodePem } from "../tls/pem.ts";
 import { encodeDer, Tag } from "../x509/der.ts";
+
+interface KeyPair {
+  readonly publicKey: KeyObject;
+  readonly privateKey: KeyObject;
+}
 
 export type KeyKind = "P-256" | "P-384" | "P-521" | "ed25519" | "ed448" | `rsa-${number}`;
 
@@ -16,7 +15,7 @@ export interface CertificateSpec {
   readonly commonName: string;
   /** Absent for a self-signed certificate. */
   readonly issuer?: TestCertificate;
-  readonly keys?: KeyPairKeyObjectResult | KeyKind;
+  readonly keys?: KeyPair | KeyKind;
   readonly extensions?: readonly Buffer[];
   /** The validity period in hours from now. By default, the certificate is currently valid. */
   readonly hours?: readonly [from: number, to: number];
@@ -27,12 +26,12 @@ export interface CertificateSpec {
   /** Replaces the encoded issuer name. */
   readonly issuerName?: Buffer;
   /** Signs with these keys instead of the issuer's. */
-  readonly signer?: KeyPairKeyObjectResult;
+  readonly signer?: KeyPair;
 }
 
 export interface TestCertificate {
   readonly commonName: string;
-  readonly keys: KeyPairKeyObjectResult;
+  readonly keys: KeyPair;
   readonly serial: string;
   readonly der: Buffer;
   readonly pem: string;
@@ -58,9 +57,9 @@ const PURPOSES = {
 
 let lastSerial = 0x1000;
 /** RSA keys are slow to generate, so all certificates with the same key size share one key pair. */
-const rsaKeys = new Map<KeyKind, KeyPairKeyObjectResult>();
+const rsaKeys = new Map<KeyKind, KeyPair>();
 
-export function generateKeys(kind: KeyKind = "P-256"): KeyPairKeyObjectResult {
+export function generateKeys(kind: KeyKind = "P-256"): KeyPair {
   if (kind === "ed25519") return generateKeyPairSync(kind);
   if (kind === "ed448") return generateKeyPairSync(kind);
   if (kind.startsWith("P-")) return generateKeyPairSync("ec", { namedCurve: kind });
@@ -138,7 +137,7 @@ export function nameConstraints(
   return extension("551d1e", value, isCritical);
 }
 
-export function subjectKeyId(keys: KeyPairKeyObjectResult): Buffer {
+export function subjectKeyId(keys: KeyPair): Buffer {
   return extension("551d0e", encodeDer(Tag.OctetString, keyId(keys)));
 }
 
@@ -168,7 +167,7 @@ function generalName(text: string): Buffer {
 }
 
 function signed(
-  { privateKey: key }: KeyPairKeyObjectResult,
+  { privateKey: key }: KeyPair,
   hash: NonNullable<CertificateSpec["hash"]>,
   fields: (algorithm: Buffer) => readonly Buffer[],
 ): Buffer {
@@ -208,7 +207,7 @@ function time(hoursFromNow: number): Buffer {
   return encodeDer(Tag.UtcTime, Buffer.from(`${digits.slice(2, 14)}Z`));
 }
 
-function keyId({ publicKey }: KeyPairKeyObjectResult): Buffer {
+function keyId({ publicKey }: KeyPair): Buffer {
   return createHash("sha1")
     .update(publicKey.export({ type: "spki", format: "der" }))
     .digest();

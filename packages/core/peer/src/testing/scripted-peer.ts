@@ -67,7 +67,7 @@ export class ScriptedPeer {
     let bytes = Buffer.alloc(0);
     socket.on("error", () => {});
     socket.on("close", () => this.#sockets.delete(socket));
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       bytes = Buffer.concat([bytes, chunk]);
       for (;;) {
         const headEnd = bytes.indexOf("\r\n\r\n");

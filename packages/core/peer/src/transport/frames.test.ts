@@ -251,7 +251,7 @@ function randomBytes(random: SeededRandom): Uint8Array {
 
 function cut(bytes: Uint8Array, random: SeededRandom): Uint8Array[] {
   const chunks: Uint8Array[] = [];
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const length = random.below(3) === 0 ? 1 : 1 + random.below(400);
     chunks.push(bytes.slice(position, position + length));
     position += length;

@@ -160,7 +160,7 @@ test("a stalled snapshot is aborted at its deadline, not before", async (t) => {
   a.transport.sendSnapshot(snapshot(), database);
   await a.until("it has begun", () => peer.requests.length === 1);
   // The transfer continues until all socket buffers are full.
-  for (let reads = -1; reads < database.reads; ) {
+  for (let reads = -1; reads < database.reads;) {
     reads = database.reads;
     for (let i = 0; i < 50; i++) await turn();
   }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ValueError } from "@kvorum/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseArguments } from "./command-line.ts";
 import { parseConfigFile, readConfigFile } from "./config-file.ts";
 import { ConfigFileError } from "./config-file-error.ts";
@@ -189,7 +189,7 @@ test("readConfigFile() names a file that is missing and rejects one that is too 
   });
 });
 
-test("parseConfigFile() throws only ConfigFileError or ValueError", () => {
+test("parseConfigFile() throws only ConfigFileError or ValueError", async () => {
   const seed = 20261120;
   const line = fc.oneof(
     fc.string({ maxLength: 40 }),
@@ -200,7 +200,7 @@ test("parseConfigFile() throws only ConfigFileError or ValueError", () => {
       )
       .map(([key, value]) => `${key}: ${value}`),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line, { maxLength: 6 }), (lines) => {
       try {
         parseConfigFile(lines.join("\n")).settle();

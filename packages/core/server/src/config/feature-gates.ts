@@ -67,6 +67,7 @@ export type FeatureGate = keyof typeof featureGates;
  * logs a warning.
  */
 export const gatesWithoutEffect: { readonly [Name in FeatureGate]?: string } = {
+  FastLeaseKeepAlive: "a renewal waits only for a committed revocation of its lease",
   TxnModeWriteWithSharedBuffer: "transactions do not use a shared buffer",
 };
 

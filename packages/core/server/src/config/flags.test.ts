@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseArguments } from "./command-line.ts";
 import { adjustAdvertised } from "./default-host.ts";
 import type { SettingsDraft } from "./draft.ts";
@@ -273,7 +273,7 @@ test("unsupported features are rejected by flag name, and only when enabled", ()
   }
 });
 
-test("parsing never throws, whatever the command line", () => {
+test("parsing never throws, whatever the command line", async () => {
   const seed = 99;
   const name = fc.constantFrom(...flagNames, ...olderFlags.keys(), "", "x", "__proto__");
   const word = fc.oneof(
@@ -282,7 +282,7 @@ test("parsing never throws, whatever the command line", () => {
     fc.tuple(name, fc.string({ maxLength: 12 })).map((parts) => `--${parts.join("=")}`),
     fc.constantFrom("1", "true", "1s", "http://127.0.0.1:1", "unix://a:1", "http://[::1", "A=true"),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word, { maxLength: 6 }), (argv) => {
       const result = parseArguments(argv);
       assert.ok(["parsed", "help", "error"].includes(result.outcome), `seed ${seed}`);

@@ -9,7 +9,7 @@ import {
   v3electionpb,
   v3lockpb,
 } from "@kvorum/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeBase64 } from "./base64.ts";
 import { JsonBody, JsonTooLargeError } from "./json-body.ts";
 import { jsonChunks } from "./json-parts.ts";
@@ -313,14 +313,14 @@ test("whitespace between values does not accumulate in memory", () => {
   assert.equal(Buffer.from(body.next()!).toString(), "{}");
 });
 
-test("the scanner agrees with JSON.parse on what is valid JSON", () => {
+test("the scanner agrees with JSON.parse on what is valid JSON", async () => {
   const seed = 41;
   const alphabet = fc.constantFrom(...'{}[]:,"\\0123456789.eE+-truefalsnu \n'.split(""));
   const text = fc.oneof(
     fc.array(alphabet, { maxLength: 12 }).map((chars) => chars.join("")),
     fc.json(),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(text, (candidate) => {
       let isJson = true;
       try {
@@ -397,12 +397,12 @@ function arbitraryValue(one: FieldDescriptor, depth: number): fc.Arbitrary<unkno
   }
 }
 
-test("every message round-trips through JSON", () => {
+test("every message round-trips through JSON", async () => {
   const seed = 4242;
   const packages = [etcdserverpb, mvccpb, authpb, v3lockpb, v3electionpb];
   for (const { messageTypes } of packages) {
     for (const descriptor of Object.values(messageTypes)) {
-      fc.assert(
+      await fc.assert(
         fc.property(arbitraryMessage(descriptor, 3), (message) => {
           const encoded = descriptor.encode(message);
           const json = protoToJson(descriptor, encoded);
@@ -443,7 +443,7 @@ test("protoToJson() matches etcd's JSON format", () => {
   assert.equal(escapeForStream(json), '{"users":["a\\u003cb\\u003e\\u0026c\\u2028"]}');
 });
 
-test("the mapping throws only its own error types for any JSON input", () => {
+test("the mapping throws only its own error types for any JSON input", async () => {
   const seed = 77;
   const types = Object.values(etcdserverpb.messageTypes);
   const fieldNames = [...new Set(types.flatMap(({ fields }) => fields.map(({ name }) => name)))];
@@ -455,7 +455,7 @@ test("the mapping throws only its own error types for any JSON input", () => {
       fc.dictionary(fc.constantFrom(...fieldNames), tie("value"), { maxKeys: 4 }),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...types), value, (descriptor, candidate) => {
       const text = JSON.stringify(candidate);
       try {

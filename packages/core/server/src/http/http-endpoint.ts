@@ -76,8 +76,7 @@ export class HttpEndpoint {
       options.maxIncompleteHeadersBytes ?? MAX_INCOMPLETE_HEADERS_BYTES,
       options.buffers,
     );
-    // Not passed as a literal, because the types of Node.js 20 lack `shouldUpgradeCallback`.
-    const serverOptions = {
+    this.server = createServer({
       maxHeaderSize: MAX_HEADER_BYTES,
       headersTimeout: HEADERS_TIMEOUT_MS,
       // The request body of a watch may stay open for the lifetime of the watch. The gateway
@@ -85,11 +84,8 @@ export class HttpEndpoint {
       requestTimeout: 0,
       keepAliveTimeout: options.idleTimeoutMs ?? IDLE_TIMEOUT_MS,
       noDelay: true,
-      // Node.js 26 consumes the body of an upgrade request, so `#upgrade` could not parse it again.
-      // Versions that ignore this option leave the body in the socket.
       shouldUpgradeCallback: isWebSocketHandshake,
-    };
-    this.server = createServer(serverOptions);
+    });
     this.server.maxHeadersCount = MAX_HEADER_FIELDS;
     this.server.timeout = 0;
     allowHttpHalfOpen(this.server);

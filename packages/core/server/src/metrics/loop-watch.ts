@@ -4,7 +4,7 @@
  * collections are recorded when the runtime reports them.
  */
 
-import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
+import { constants, PerformanceObserver } from "node:perf_hooks";
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { LoopHolds } from "@kvorum/telemetry";
 import type { ProcessFiles } from "./process-metrics.ts";
@@ -36,7 +36,7 @@ export function watchLoop(holds: LoopHolds, ports: LoopWatchPorts): () => void {
   const collections = new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
       holds.note("garbage_collection", entry.duration);
-      const { kind } = (entry as object as { detail: NodeGCPerformanceDetail }).detail;
+      const { kind } = (entry as object as { detail: { kind: number } }).detail;
       if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) ports.onFullCollection?.();
     }
   });

@@ -130,31 +130,6 @@ export function exitImmediately(exitCode: number): void {
   }
 }
 
-const F_SETFD = 2;
-
-/**
- * Replaces this process with `argv[0]`, keeping the process ID and the standard streams. Returns
- * only if the process cannot be replaced. Node.js 22.15 and later provide `process.execve`. Older
- * versions need koffi.
- */
-export function replaceProcess(argv: readonly string[], environment: NodeJS.ProcessEnv): void {
-  const { execve } = process as { execve?: (...values: readonly unknown[]) => never };
-  execve?.(argv[0], argv, environment);
-  let library: Library;
-  try {
-    library = new Library("execve");
-  } catch {
-    // koffi is an optional dependency.
-    return;
-  }
-  // Node.js sets close-on-exec on the standard streams at startup.
-  const control = library.call("int fcntl(int, int, long)");
-  for (const descriptor of [0, 1, 2]) control(descriptor, F_SETFD, 0);
-  const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
-  const execute = library.call("int execve(const char *, const char **, const char **)");
-  execute(argv[0], [...argv, null], [...variables, null]);
-}
-
 const AF_INET = 2;
 const AF_INET6 = 10;
 /** SOCK_NONBLOCK and SOCK_CLOEXEC. */

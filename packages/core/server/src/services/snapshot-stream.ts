@@ -81,7 +81,7 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
     // blob would trigger a full garbage collection every few dozen megabytes.
     const tail = etcdserverpb.encodeSnapshotResponse({ version });
     const buffer = concatBytes([new Uint8Array(BLOB_BYTES), tail]);
-    for (let offset = 0; offset < sizeBytes && call.isOpen; ) {
+    for (let offset = 0; offset < sizeBytes && call.isOpen;) {
       const length = Math.min(BLOB_BYTES, sizeBytes - offset);
       const body = buffer.subarray(BLOB_BYTES - length);
       const readStartMs = performance.now();

@@ -233,7 +233,7 @@ export class Harness {
       const socket = net.connect(port, "127.0.0.1");
       const chunks: Buffer[] = [];
       socket.on("error", reject);
-      socket.on("data", (chunk) => chunks.push(chunk));
+      socket.on("data", (chunk: Buffer) => chunks.push(chunk));
       socket.on("close", () => resolve(parseResponse(Buffer.concat(chunks))));
       socket.write(bytes);
     });

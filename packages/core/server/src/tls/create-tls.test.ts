@@ -188,7 +188,13 @@ test("createTls() rejects invalid files with etcd's error messages", async (t) =
     [
       "failed to set up TLS",
       "AllowedCNs and AllowedHostnames are mutually exclusive (cns=[a b], hostnames=[c])",
-      [...pair, ...peer, "--peer-cert-allowed-cn=a,b", "--peer-cert-allowed-hostname=c"],
+      [
+        ...pair,
+        ...peer,
+        secure[1]!,
+        "--peer-cert-allowed-cn=a,b",
+        "--peer-cert-allowed-hostname=c",
+      ],
     ],
     [
       "listener failed",

@@ -24,7 +24,7 @@ export interface CrlBlock {
 
 /** Data that is neither a list nor a comment is returned as DER, so that the parser reports it. */
 export function* crlBlocks(file: Buffer): Generator<CrlBlock> {
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const begin = nextBeginMarker(file, offset);
     yield* derBlocks(file.subarray(0, begin?.start), offset);
     if (begin === null) return;
@@ -63,7 +63,7 @@ function wholeLinesLength(bytes: Buffer): number {
   const line = /\s*([A-Za-z0-9+/]+=*)[ \t]*(?=[\r\n]|$)/y;
   let length = 0;
   let match = line.exec(text);
-  for (const width = match?.[1]?.length; match !== null && match[1]!.length === width; ) {
+  for (const width = match?.[1]?.length; match !== null && match[1]!.length === width;) {
     length = line.lastIndex;
     match = line.exec(text);
   }

@@ -6,7 +6,7 @@
  * The X.509 library is loaded only when a certificate must be generated.
  */
 
-import { KeyObject, randomBytes, webcrypto } from "node:crypto";
+import { KeyObject, randomBytes } from "node:crypto";
 import { chmodSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
@@ -67,7 +67,7 @@ export async function selfSignedPair(
 ): Promise<{ readonly certificate: string; readonly key: string }> {
   await import("reflect-metadata");
   const x509 = await import("@peculiar/x509");
-  const keys = await webcrypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-521" }, true, [
+  const keys = await crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-521" }, true, [
     "sign",
     "verify",
   ]);

@@ -16,7 +16,6 @@ import {
   CertificateError,
   type Chain,
   memoizeLast,
-  onChainBudgetExhausted,
   pemCertificates,
   secureContextOptions,
   servingLimitation,
@@ -49,10 +48,6 @@ import { OpenConnections, type Presented } from "./open-connections.ts";
 import { NO_CERTIFICATE } from "./rejection.ts";
 import { RevocationList } from "./revocation-list.ts";
 import type { CrlFault, RevokedSerials } from "./revoked-serials.ts";
-
-const CHAIN_BUDGET_WARNING =
-  "stopped reading whole certificate chains, because this version of Node.js leaks them; " +
-  "a new chain with unordered or renewed intermediates may be rejected until a restart";
 
 export interface ServerSideOptions {
   /** The name used in log messages such as `rejected connection on client endpoint`. */
@@ -139,7 +134,6 @@ export class ServerSide {
       logger.warn(`${action} certificate revocation list`, { path: crlFile, error: reason });
     };
     const revoked = crlFile === "" ? null : new RevocationList(crlFile, timers, warnOfList);
-    onChainBudgetExhausted(() => logger.warn(CHAIN_BUDGET_WARNING, { node: process.version }));
     const side = new ServerSide(options, revoked);
     side.context();
     if (side.requiresCertificate) await revoked?.load();

@@ -54,7 +54,7 @@ export async function writeOnThread(
 }
 
 function* partsOf(batch: Batch): Generator<CommitPart, void> {
-  for (let start = 0; start < batch.revisions.count; ) {
+  for (let start = 0; start < batch.revisions.count;) {
     const part = revisionsPart(batch.revisions, start);
     start += part.mains.length;
     yield part;

@@ -90,7 +90,7 @@ export class EditedView {
   }
 
   *#pairs(bucket: BucketName, { start, end }: ScanRange): Generator<StoredPair, void, void> {
-    for (let next: Uint8Array | null = start; next !== null; ) {
+    for (let next: Uint8Array | null = start; next !== null;) {
       const pairs: StoredPair[] = [];
       let rest: Uint8Array | null = null;
       this.#below.scan(bucket, { start: next, end }, (key, value) => {

@@ -150,7 +150,7 @@ test("CheckedCopies detects one changed byte in any of many copies, without fals
   for (let round = 0; round < 300; round++) {
     const target = random.bytes(3000);
     const parts: [at: number, end: number, seed: number, checksum: number][] = [];
-    for (let at = 0; at < 2500; ) {
+    for (let at = 0; at < 2500;) {
       const end = at + 1 + random.below(300);
       const seed = random.below(2 ** 32);
       parts.push([at, end, seed, recordChecksum(seed, key, 0, target.subarray(at, end))]);

@@ -300,7 +300,7 @@ export function lastUpTo(
   key: Uint8Array,
 ): number {
   let low = 0;
-  for (let high = nodesCount; low < high; ) {
+  for (let high = nodesCount; low < high;) {
     const middle = (low + high) >>> 1;
     if (compareAt(bytes, start, middle, key) <= 0) low = middle + 1;
     else high = middle;

@@ -25,7 +25,7 @@ export function unlinkFinishedWrites(root: Pick<RootDatabase, "on">): void {
 }
 
 function unlink(writes: FinishedWrites): void {
-  for (let node: WriteNode | null = writes.next; node !== null && node !== writes.last; ) {
+  for (let node: WriteNode | null = writes.next; node !== null && node !== writes.last;) {
     const next: WriteNode | null = node.next;
     node.next = null;
     node = next;

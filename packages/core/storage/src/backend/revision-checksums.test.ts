@@ -64,7 +64,7 @@ test("checksumCommitted() matches a scan, while other scans and commits run betw
   const expected = scanned(backend, whole);
   let { checksum } = whole;
   let removable = 5;
-  for (let start: Uint8Array | null = whole.start; start !== null; ) {
+  for (let start: Uint8Array | null = whole.start; start !== null;) {
     ({ checksum, next: start } = backend.checksumCommitted({ ...whole, start, checksum })!);
     if (random.below(5) === 0) backend.checksumCommitted(slice({ maxRecords: 1 }));
     if (random.below(5) > 0) continue;

@@ -89,7 +89,7 @@ export class RevisionRecords {
     const guess = main - this.main(0);
     if (guess < this.count && this.#compare(guess, main, order) === 0) return this.value(guess);
     let low = 0;
-    for (let high = this.count; low < high; ) {
+    for (let high = this.count; low < high;) {
       const middle = (low + high) >>> 1;
       const difference = this.#compare(middle, main, order);
       if (difference === 0) return this.value(middle);

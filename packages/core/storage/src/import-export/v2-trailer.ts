@@ -44,7 +44,7 @@ export function* v2Trailer(view: View): Generator<Uint8Array, void> {
   yield MAGIC;
   let sizeBytes = MAGIC.length;
   let checksum = 0;
-  for (let start: Uint8Array | null = RECORDS.start; start !== null; ) {
+  for (let start: Uint8Array | null = RECORDS.start; start !== null;) {
     const parts: Uint8Array[] = [];
     let bytes = 0;
     let next: Uint8Array | null = null;

@@ -17,7 +17,7 @@ function site(content: Uint8Array, pieces: (left: number) => number) {
   file.write(0, content);
   file.close();
   const checksums = new BlockChecksums();
-  for (let at = 0; at < content.length; ) {
+  for (let at = 0; at < content.length;) {
     const to = at + Math.min(content.length - at, pieces(content.length - at));
     checksums.add(content.subarray(at, to));
     at = to;

@@ -23,7 +23,7 @@ export class BlockChecksums {
 
   add(bytes: Uint8Array): void {
     this.#sizeBytes += bytes.length;
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       const to = Math.min(bytes.length, from + CHECKED_BLOCK_BYTES - this.#blockBytes);
       this.#crc = fastCrc32c(bytes.subarray(from, to), this.#crc);
       this.#blockBytes += to - from;

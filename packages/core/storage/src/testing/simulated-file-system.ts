@@ -273,7 +273,7 @@ export class SimulatedDisk {
     let node: Node = this.#root;
     // Most paths are already normalized.
     const clean = /\/[/.]|^\./.test(path) ? posix.normalize(path) : path;
-    for (let start = 0; start < clean.length; ) {
+    for (let start = 0; start < clean.length;) {
       let end = clean.indexOf("/", start);
       if (end === -1) end = clean.length;
       if (end > start) {

@@ -21,7 +21,7 @@ export function writeLeadingZeros(
 ): { offset: number; bytes: Uint8Array } {
   const deadlineMs =
     (nowMs?.() ?? 0) + WAL_FILL_SLICE_MS * Math.ceil((end - start) / WAL_FILL_SLICE_BYTES);
-  for (let offset = start; ; ) {
+  for (let offset = start; ;) {
     // A folio is aligned to its size.
     const length = ZEROS.length - (offset % ZEROS.length);
     if (offset + length >= end) return { offset, bytes: ZEROS.subarray(0, end - offset) };

@@ -53,7 +53,7 @@ test("the empty key, empty ranges and no ranges at all grant nothing", () => {
   assert.equal(ranges(span("\0", OPEN)).containsKey(""), false);
 });
 
-test("containsKey() and contains() agree with a model that tries every key", () => {
+test("containsKey() and contains() agree with a model that tries every key", async () => {
   // Use all keys of up to two letters from a three-letter alphabet, plus their successors. The set
   // is small enough to test exhaustively.
   const letters = ["a", "b", "c"];
@@ -72,7 +72,7 @@ test("containsKey() and contains() agree with a model that tries every key", () 
   // covers an open-ended range.
   const covers = (perms: { key: string; end: string }[], wanted: { key: string; end: string }) =>
     [...keys, "d", "\xff"].every((k) => !holds(wanted, k) || perms.some((perm) => holds(perm, k)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(drawn, { maxLength: 5 }), drawn, (perms, wanted) => {
       const union = ranges(...perms.map((perm) => span(perm.key, perm.end)));
       for (const k of keys) {
@@ -95,7 +95,7 @@ test("containsKey() and contains() agree with a model that tries every key", () 
   );
 });
 
-test("contains() agrees with a model of integer intervals", () => {
+test("contains() agrees with a model of integer intervals", async () => {
   // All bounds are single letters, so no bound falls between two neighboring letters. A range
   // therefore covers [begin, end) if and only if it covers each unit interval.
   const letter = (i: number): string => String.fromCharCode(97 + i);
@@ -103,7 +103,7 @@ test("contains() agrees with a model of integer intervals", () => {
     .tuple(fc.nat(9), fc.nat(9))
     .filter(([a, b]) => a !== b)
     .map(([a, b]) => ({ from: Math.min(a, b), to: Math.max(a, b) }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(bounds, { maxLength: 6 }), bounds, (perms, wanted) => {
       const union = ranges(...perms.map(({ from, to }) => span(letter(from), letter(to))));
       const covered = new Set<number>();

@@ -68,7 +68,7 @@ export class PermittedRanges {
   /** Returns the index of the last merged range that starts at or before `key`, or -1. */
   #lastBeginningAt(key: string): number {
     let low = 0;
-    for (let high = this.#begins.length; low < high; ) {
+    for (let high = this.#begins.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#begins[middle]! <= key) low = middle + 1;
       else high = middle;

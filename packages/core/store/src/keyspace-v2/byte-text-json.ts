@@ -43,7 +43,7 @@ export function* byteTextChunks(text: ByteText): Generator<string, void> {
   // Start every chunk with a quote, so that the decoder does not strip a leading U+FEFF as a byte
   // order mark.
   output[0] = QUOTE;
-  for (let i = 0; i < bytes.length; ) {
+  for (let i = 0; i < bytes.length;) {
     const isFirst = i === 0;
     const end = Math.min(i + CHUNK_BYTES, bytes.length);
     let length = 1;

@@ -3,14 +3,7 @@
 import type { ByteText, TreeNode } from "./tree-node.ts";
 
 export type KeyspaceAction =
-  | "get"
-  | "set"
-  | "create"
-  | "update"
-  | "compareAndSwap"
-  | "delete"
-  | "compareAndDelete"
-  | "expire";
+  "get" | "set" | "create" | "update" | "compareAndSwap" | "delete" | "compareAndDelete" | "expire";
 
 /** A point-in-time copy of a node. */
 export interface NodeView {

@@ -348,7 +348,7 @@ test("each entry expires a bounded number of nodes, earliest first", () => {
   const now = later - 1n;
   const steps: number[] = [];
   const rounds: bigint[] = [];
-  for (let times = keyspace.nextExpiries(now); times.length > 0; ) {
+  for (let times = keyspace.nextExpiries(now); times.length > 0;) {
     rounds.push(times.at(-1)!);
     for (const time of times) {
       const before = keyspace.index;

@@ -74,7 +74,7 @@ export function* countKeys(
     yield* scanKeys(index, range, revision, budget, () => ++count > 0, beforeSub);
     return count;
   }
-  for (let rest = range; ; ) {
+  for (let rest = range; ;) {
     count += index.countSome(rest, revision, Math.max(1, budget.visits));
     // The index counts whole leaves at a time, so it may visit more keys than the budget allows.
     // Clamp the budget at zero so that this does not force a yield.

@@ -193,7 +193,7 @@ export function* readRange(
   const { writer } = mvcc;
   yield* scan.select();
   const chunks: Uint8Array[] = [];
-  for (let row = 0; row < scan.finalRows; ) {
+  for (let row = 0; row < scan.finalRows;) {
     row = scan.write(row);
     if (!budget.isSpent) break;
     chunks.push(writer.finish());

@@ -58,7 +58,7 @@ class Ranks {
   #rank(value: Uint8Array): number {
     const operands = this.#operands;
     let low = 0;
-    for (let high = operands.length; low < high; ) {
+    for (let high = operands.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (compareBytes(operands[middle]!, value) < 0) low = middle + 1;
       else high = middle;

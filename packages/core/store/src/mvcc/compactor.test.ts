@@ -165,7 +165,7 @@ test("compact() scans keys in slices if many were added after the compact revisi
   const looks = t.mock.method(KeyIndex.prototype, "findAt").mock;
   h.compact(3, { isFinished: false });
   assert.ok(looks.callCount() < 10, `${looks.callCount()} keys looked at by the entry`);
-  for (let isDue = true; isDue; ) {
+  for (let isDue = true; isDue;) {
     looks.resetCalls();
     isDue = h.store.runCompactionSlice();
     assert.ok(looks.callCount() < 2 * LIVE_KEY_SLICE_KEYS, `${looks.callCount()} by a slice`);

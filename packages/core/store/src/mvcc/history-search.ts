@@ -85,7 +85,7 @@ export class HistorySearch {
     if (known > revision) return notes;
     const history = this.#history;
     const added: number[] = [];
-    for (let node = newest; node !== 0 && history.main(node) > known; ) {
+    for (let node = newest; node !== 0 && history.main(node) > known;) {
       added.push(node);
       node = history.follow(node, known, STRIDE);
     }
@@ -117,7 +117,7 @@ export class HistorySearch {
 /** Returns the index of the first number above `revision`, or the array length. */
 function firstAbove(ascending: readonly number[], revision: number): number {
   let low = 0;
-  for (let high = ascending.length; low < high; ) {
+  for (let high = ascending.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (ascending[middle]! <= revision) low = middle + 1;
     else high = middle;

@@ -97,7 +97,7 @@ export function* writeIndexCheckpoint(
   let start: Uint8Array = EMPTY_BYTES;
   let pagesCount = 0;
   let keysCount = 0;
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     const cursor = index.cursor({ start, end: null });
     const stepEnd = keysCount + STEP_KEYS;
     let next = -1;
@@ -437,7 +437,7 @@ function pageKey(slot: number, page: number): Uint8Array {
  */
 function* deleteAbandoned(backend: Backend, slot: number): Generator<void, void> {
   const end = pageKey(slot, 0xffff_ffff);
-  for (let start = pageKey(slot, 0); ; ) {
+  for (let start = pageKey(slot, 0); ;) {
     const key = firstKey(backend, { start, end });
     if (key === null) return;
     backend.delete("kvorum", key);

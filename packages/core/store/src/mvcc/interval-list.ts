@@ -29,7 +29,7 @@ export class IntervalList {
   contains(key: string): boolean {
     const intervals = this.intervals;
     let low = 0;
-    for (let high = intervals.length; low < high; ) {
+    for (let high = intervals.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (intervals[middle]!.start <= key) low = middle + 1;
       else high = middle;
@@ -43,7 +43,7 @@ export class IntervalList {
     const a = this.intervals;
     const b = other.intervals;
     const merged: Interval[] = [];
-    for (let i = 0, k = 0; i < a.length || k < b.length; ) {
+    for (let i = 0, k = 0; i < a.length || k < b.length;) {
       const takesLeft = k === b.length || (i < a.length && a[i]!.start <= b[k]!.start);
       merged.push(takesLeft ? a[i++]! : b[k++]!);
     }

@@ -195,7 +195,7 @@ export class KeyArena {
   }
 
   #empty(number: number, segment: Segment): void {
-    for (let unit = 0; unit < segment.usedUnits; ) {
+    for (let unit = 0; unit < segment.usedUnits;) {
       const id = segment.words[unit]!;
       const length = segment.words[unit + 1]!;
       const address = ((number << UNIT_BITS) | unit) >>> 0;

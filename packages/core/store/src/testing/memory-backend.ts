@@ -77,7 +77,7 @@ export class MemoryBackend implements Backend {
     const start = bytesToLatin1(range.start);
     const end = range.end === null ? null : bytesToLatin1(range.end);
     let low = 0;
-    for (let high = keys.length; low < high; ) {
+    for (let high = keys.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (keys[middle]! < start) low = middle + 1;
       else high = middle;

@@ -21,7 +21,7 @@ export function* pinnedBody(read: PinnedRead): Generator<void, Uint8Array> {
   const records = new Map<object, Uint8Array>();
   for (const range of read.ranges) {
     const chunks: Uint8Array[] = [];
-    for (let row = 0; row < range.finalRows; ) {
+    for (let row = 0; row < range.finalRows;) {
       const { bytes, rows } = range.read(row);
       chunks.push(bytes);
       row += rows;

@@ -238,7 +238,7 @@ export class CatchUpPass {
   /** Returns the index in `share.kept` of the first event at or after `revision`. */
   #firstFrom(share: ViewShare, revision: number): number {
     let low = 0;
-    for (let high = share.kept.length; low < high; ) {
+    for (let high = share.kept.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#kept[share.kept[middle]!]!.revision < revision) low = middle + 1;
       else high = middle;

@@ -97,11 +97,11 @@ async function offsetAfter(file: FileHandle, end: number, timeMs: number): Promi
 async function* linesBefore(file: FileHandle, end: number) {
   /** The chunks after `position` that belong to a line whose start has not been read yet. */
   let tail: Buffer[] = [];
-  for (let position = end; position > 0; ) {
+  for (let position = end; position > 0;) {
     const length = Math.min(READ_BYTES, position);
     position -= length;
     const { buffer } = await file.read(Buffer.alloc(length), 0, length, position);
-    for (let lineEnd = length; ; ) {
+    for (let lineEnd = length; ;) {
       const newline = lineEnd === 0 ? -1 : buffer.lastIndexOf(NEWLINE, lineEnd - 1);
       tail.unshift(buffer.subarray(newline + 1, lineEnd));
       if (newline < 0 && position > 0) break;

@@ -89,7 +89,7 @@ function readTransaction(txn: Transaction, fields: Uint8Array): void {
   txn.succeeded ||= varintField(fields, 2) === 1;
   const branch = txn.succeeded ? txn.success : txn.failure;
   const reader = new Reader(fields);
-  for (let index = 0; reader.position < fields.length; ) {
+  for (let index = 0; reader.position < fields.length;) {
     const tag = reader.tag();
     if (tag !== RESPONSES_TAG) {
       reader.skip(tag);

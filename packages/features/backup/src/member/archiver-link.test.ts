@@ -12,6 +12,7 @@ for (const isSynced of [true, false]) {
     const replica = {
       applied: { index: 7, term: 1 },
       revision: 3,
+      clockOffsetsMs: [],
       readIndex: async () => null,
       logSynced: () => new Promise((resolve) => syncs.push(resolve)),
     };

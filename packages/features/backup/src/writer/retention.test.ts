@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { fullDataName, manifestName, type ParsedName, parseName } from "@kvorum/archive";
 import { HOUR_MS, SketchedArchive } from "@kvorum/archive/testing";
 import { testSeeds } from "@kvorum/base/testing";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { verifyReplacement } from "../verify/verify-replacement.ts";
 import { applyRetention } from "./retention.ts";
 

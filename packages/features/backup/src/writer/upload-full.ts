@@ -46,7 +46,7 @@ export async function uploadFull(
   // No other member can write to a chain before its first snapshot is complete.
   const waitMs =
     chainStart === null ? 0 : RIVAL_UPLOAD_WAIT_MS + 2 * (clock.monotonicMs() - startMs);
-  for (const deadlineMs = clock.monotonicMs() + waitMs; ; ) {
+  for (const deadlineMs = clock.monotonicMs() + waitMs; ;) {
     const rival = await findExisting(archive, fields);
     if (rival !== null) return rival;
     if (clock.monotonicMs() >= deadlineMs) {

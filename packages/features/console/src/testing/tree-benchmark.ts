@@ -74,7 +74,7 @@ async function scroll({ durationMs, step }: { durationMs: number; step: number }
   const rowHeight = tree.querySelector("[role=treeitem]")!.clientHeight;
   const frameMs: number[] = [];
   const start = await frame();
-  for (let last = start; last < start + durationMs; ) {
+  for (let last = start; last < start + durationMs;) {
     tree.scrollTop += step;
     const now = await frame();
     frameMs.push(now - last);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromBase64, fromBytes, toBase64, toBytes } from "@kvorum/key-formats/bytes";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compareKeys, percentDecode, percentEncode, prefixEnd } from "./bytes.ts";
 import { formatBytes, formatDuration } from "./format.ts";
 import { visible } from "./visible.ts";
@@ -16,7 +16,7 @@ const bytes = fc
   )
   .map((parts) => Buffer.concat(parts));
 
-test("any bytes survive as a string, in base64 and in a URL", () => {
+test("any bytes survive as a string, in base64 and in a URL", async () => {
   const examples = ["efbbbf61", "eda080", "f0908280", "c080", "2b20"].map(
     (hex): [Buffer<ArrayBuffer>] => [Buffer.from(hex, "hex")],
   );
@@ -27,16 +27,16 @@ test("any bytes survive as a string, in base64 and in a URL", () => {
     assert.equal(fromBase64(toBase64(text)), text);
     assert.equal(percentDecode(percentEncode(text)), text);
   });
-  fc.assert(roundTrips, { numRuns: 1000, examples });
+  await fc.assert(roundTrips, { numRuns: 1000, examples });
 });
 
-test("keys sort by their bytes", () => {
+test("keys sort by their bytes", async () => {
   const agrees = fc.property(
     bytes,
     bytes,
     (a, b) => compareKeys(fromBytes(a), fromBytes(b)) === Buffer.compare(a, b),
   );
-  fc.assert(agrees, { numRuns: 1000 });
+  await fc.assert(agrees, { numRuns: 1000 });
   assert.equal(compareKeys("\uffff", "😀"), -1);
   assert.deepEqual(["a/", "a\udcff", "\udcff", ""].map(prefixEnd), [
     "a0",

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Answer, encode, type Packet } from "dns-packet";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { DnsFixture } from "./testing/dns-fixture.ts";
 import { queryOf, recordText, responseOf } from "./testing/messages.ts";
 
@@ -158,11 +158,11 @@ const corruptQueries = fc
   });
 const noise = fc.uint8Array({ maxLength: 600 }).map((bytes) => Buffer.from(bytes));
 
-test(`any message yields no response or a well-formed one within the size limit (seed ${seed})`, () => {
+test(`any message yields no response or a well-formed one within the size limit (seed ${seed})`, async () => {
   const dns = withInstances(60);
   dns.set("/skydns/test/sky/web/7", { host: "web.service.consul", text: "t" });
   const rcodes = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(validQueries, corruptQueries, corruptQueries, noise), (message) => {
       const bytes = dns.send(message);
       assert.equal(bytes === null, message.length < 12 || message[2]! >= 0x80);
@@ -181,12 +181,12 @@ test(`any message yields no response or a well-formed one within the size limit 
   assert.equal(dns.query("web.service.consul", { protocol: "tcp" }).answers.length, 60);
 });
 
-test(`no name exists below an NXDOMAIN, as resolvers that minimize queries assume (seed ${seed})`, () => {
+test(`no name exists below an NXDOMAIN, as resolvers that minimize queries assume (seed ${seed})`, async () => {
   const dns = new DnsFixture();
   dns.set("services/web/1", { address: "10.0.0.7:80", tags: ["v2", "ns.dc"], node: "web" });
   dns.set("services/web/2", { address: "10.0.0.8:80", node: "v2.ns" });
   const words = "web _web _tcp _v2 v2 service query node addr dc dc1 ns 0a000007".split(" ");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...words), { minLength: 1, maxLength: 4 }), (parent) => {
       const name = `${parent.join(".")}.consul`;
       if (dns.lookUp(name) !== "NXDOMAIN") return;

@@ -126,7 +126,7 @@ export class Responder {
   /** Follows CNAME records within the zones. */
   #follow(first: RecordSets, { labels, type }: Question): Answer {
     const aliases: DnsRecord[] = [];
-    for (let sets = first; aliases.length < MAX_CNAME_HOPS; ) {
+    for (let sets = first; aliases.length < MAX_CNAME_HOPS;) {
       const records = setOf(sets, type);
       if (records !== null) return { aliases, records };
       const alias = CNAME_QUERY_TYPES.includes(type) ? sets.get("CNAME")?.[0] : undefined;

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { createServer as createHttp2Server, createSecureServer } from "node:http2";
+import {
+  createServer as createHttp2Server,
+  createSecureServer,
+  type ServerHttp2Stream,
+} from "node:http2";
 import { type AddressInfo, createServer, type LookupFunction, type Server } from "node:net";
 import { type TestContext, test } from "node:test";
 import { type NetworkCheck, parseDefinition } from "@kvorum/catalog";
@@ -103,7 +107,7 @@ test("a gRPC probe passes only on SERVING", async (t) => {
     "critical: TARGET: the health call failed with NotFound",
   );
   const server = createHttp2Server().on("sessionError", () => {});
-  server.on("stream", (stream) => {
+  server.on("stream", (stream: ServerHttp2Stream) => {
     stream.resume().respond({ "content-type": "application/grpc" }, { waitForTrailers: true });
     stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
     stream.end(Buffer.from([0, 0, 0, 0, 2, 8, 2]));

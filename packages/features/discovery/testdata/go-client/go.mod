@@ -1,6 +1,6 @@
 module example/go-client
 
-go 1.26.7
+go 1.27.0
 
 require github.com/hashicorp/consul/api v1.34.5
 

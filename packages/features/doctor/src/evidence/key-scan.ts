@@ -22,7 +22,7 @@ export async function scanKeys(
 ): Promise<void> {
   let key: Uint8Array = ZERO;
   let limit = FIRST_PAGE_KEYS;
-  for (let seen = 0; ; ) {
+  for (let seen = 0; ;) {
     const page = await etcd.raw.kv.range({ key, rangeEnd: ZERO, limit, serializable: true });
     if (seen === 0) progress.begin("Reading keys", page.count);
     let pageBytes = 0;

@@ -25,7 +25,7 @@ export async function expectFinding(
   summary: RegExp,
   ...args: Parameters<typeof doctor>
 ): Promise<Finding> {
-  for (const deadline = performance.now() + LIMIT_MS; ; ) {
+  for (const deadline = performance.now() + LIMIT_MS; ;) {
     const { exit, findings } = await doctor(...args);
     const finding = findings.find((one) => one.check === check && summary.test(one.summary));
     if (finding !== undefined) {

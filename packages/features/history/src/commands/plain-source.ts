@@ -48,7 +48,7 @@ async function readPages(get: Get, { key, isPrefix, since, limit }: Selection): 
   const path = isPrefix ? `timeline?prefix=${escaped}` : `history?key=${escaped}`;
   const filter = since === undefined ? "" : `&since=${encodeURIComponent(since)}`;
   const changes: Change[] = [];
-  for (let position = ""; ; ) {
+  for (let position = ""; ;) {
     const count = Math.min(PAGE_CHANGES, limit + 1 - changes.length);
     const { json, headers } = await get<Page>(
       `${path}${filter}${position}&values=false&limit=${count}`,

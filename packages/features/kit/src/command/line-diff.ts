@@ -76,7 +76,7 @@ function edits(a: readonly string[], b: readonly string[]): string[] {
     }
   }
   const lines: string[] = [];
-  for (let [i, j] = [0, 0]; i < a.length || j < b.length; ) {
+  for (let [i, j] = [0, 0]; i < a.length || j < b.length;) {
     if (a[i] === b[j]) {
       lines.push(` ${a[i++]}`);
       j++;

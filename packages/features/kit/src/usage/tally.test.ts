@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { prefixOf, UsageTally } from "./tally.ts";
 
 test("prefixOf() ignores a leading slash and never includes the last segment", () => {
@@ -11,9 +11,9 @@ test("prefixOf() ignores a leading slash and never includes the last segment", (
   );
 });
 
-test("the tally has the totals of a map of all prefixes", () => {
+test("the tally has the totals of a map of all prefixes", async () => {
   const key = fc.string({ unit: fc.constantFrom("/", ".", "a", "b"), maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uniqueArray(key, { maxLength: 60 }),
       fc.integer({ min: 1, max: 3 }),

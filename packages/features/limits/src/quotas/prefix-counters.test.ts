@@ -70,7 +70,7 @@ class Member {
       ...request,
     });
     const entry = { index, term: 2, type: raftpb.EntryType.EntryNormal, data };
-    for (let done = store.startApply(entry, { nowMs: 0 }, () => true); done === null; ) {
+    for (let done = store.startApply(entry, { nowMs: 0 }, () => true); done === null;) {
       whilePaused();
       done = store.resumeApply(() => true);
     }

@@ -49,7 +49,7 @@ function* latestChanges(
   bounds: { readonly revision: number; readonly after: number },
 ) {
   for (const interval of intervals) {
-    for (let rest = intersect(interval, range); rest !== null; ) {
+    for (let rest = intersect(interval, range); rest !== null;) {
       calls.throwIfCanceled();
       const { changes, next } = calls.host.replica.keys.latestChanges(rest, bounds);
       yield changes;

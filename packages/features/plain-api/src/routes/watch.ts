@@ -146,7 +146,7 @@ async function sendSnapshot(
     if (entries.length === 0) return { next };
     return { next, written: output.write(event("entries", withLists({ revision }, { entries }))) };
   };
-  for (let start: Uint8Array | null = ALL_KEYS.start; start !== null; ) {
+  for (let start: Uint8Array | null = ALL_KEYS.start; start !== null;) {
     const { next, written } = await sendPage(start);
     await written;
     start = next;

@@ -70,7 +70,7 @@ export async function writeMember(
   const copyAt = lastIndex - 1 - random.below(30);
   let olderWal: Written["olderWal"] | undefined;
   let first = 1;
-  for (let index = 0; index < lastIndex; ) {
+  for (let index = 0; index < lastIndex;) {
     const batch = entries.slice(index, Math.min(lastIndex, index + 4 + random.below(12)));
     const { Index, Term: term } = batch.at(-1)!;
     index = Index;

@@ -6,7 +6,7 @@ import {
   generateKeyPairSync,
   type KeyObject,
   randomBytes,
-  webcrypto,
+  type webcrypto,
 } from "node:crypto";
 import { isIP } from "node:net";
 import { quoteText } from "@kvorum/base";
@@ -232,7 +232,7 @@ async function sign(
     notBefore: new Date(notBeforeMs),
     notAfter: new Date(notAfterMs),
     signingAlgorithm,
-    signingKey: await webcrypto.subtle.importKey("pkcs8", der, signingAlgorithm, false, ["sign"]),
+    signingKey: await crypto.subtle.importKey("pkcs8", der, signingAlgorithm, false, ["sign"]),
   });
   return parseCertificate(Buffer.from(rawData));
 }

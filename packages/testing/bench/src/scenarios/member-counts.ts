@@ -29,7 +29,7 @@ function scenario(size: number): Scenario {
         if (operation === "range") await runLoad(prefillPlan(port, plan));
         const busy = { ...plan, connections: isQuick ? 2 : 100, streams: 10 };
         const cold = await runLoad({ ...busy, minReplies: isQuick ? 200 : COLD_REQUESTS });
-        for (let { count } = cold; !isQuick && count < WARM_UP_REQUESTS; ) {
+        for (let { count } = cold; !isQuick && count < WARM_UP_REQUESTS;) {
           count += (await runLoad({ ...busy, minReplies: WARM_UP_REQUESTS - count })).count;
         }
         // Each load has a new client process, which needs its own warm-up.

@@ -4,7 +4,7 @@
  */
 
 import { once } from "node:events";
-import { createServer } from "node:http2";
+import { createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import type { UnaryPlan } from "../load-plan.ts";
 import { runLoad } from "../load-run.ts";
@@ -15,7 +15,7 @@ const RESPONSE = Buffer.from([0, 0, 0, 0, 2, 0x0a, 0]);
 /** Warms up the client by running `plan` against the stub server. The plan's port is ignored. */
 export async function rehearse(plan: UnaryPlan): Promise<void> {
   const server = createServer();
-  server.on("stream", (stream) => {
+  server.on("stream", (stream: ServerHttp2Stream) => {
     stream.respond(
       { ":status": 200, "content-type": "application/grpc" },
       { waitForTrailers: true },

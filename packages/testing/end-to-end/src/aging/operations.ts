@@ -37,7 +37,7 @@ export const storage: Scenario = async (fixture) => {
       async walRotations(_n, collect) {
         // The branch that does not run fills the WAL, but not the store.
         const failure = [{ requestPut: { key: "large", value: new Uint8Array(1 << 20) } }];
-        for (const before = newestWal(); newestWal() === before; )
+        for (const before = newestWal(); newestWal() === before;)
           await etcd.raw.kv.txn({ failure });
         await collect();
       },

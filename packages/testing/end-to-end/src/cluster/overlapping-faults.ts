@@ -147,7 +147,7 @@ async function injectAll(
   });
   const endMs = performance.now() + options.durationMs;
   const repeat = async (kind: string, target: Target): Promise<void> => {
-    for (counts[kind] = 0; !stop.signal.aborted; ) {
+    for (counts[kind] = 0; !stop.signal.aborted;) {
       await pause(target.random.below(MAX_DELAY_MS));
       const overtimeMs = performance.now() - endMs;
       if (overtimeMs > 0 && counts[kind] > 0) return;

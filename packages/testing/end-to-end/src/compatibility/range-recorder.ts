@@ -1,7 +1,7 @@
 /** A gRPC relay that records the key ranges for which its clients need permission. */
 
 import { once } from "node:events";
-import { connect, createServer } from "node:http2";
+import { connect, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { etcdserverpb as pb } from "@kvorum/proto";
 
@@ -16,7 +16,7 @@ const FRAME_HEADER_BYTES = 5;
 export async function startRangeRecorder(memberUrl: string) {
   const ranges: UsedRange[] = [];
   const member = connect(memberUrl);
-  const server = createServer().on("stream", (call, headers) => {
+  const server = createServer().on("stream", (call: ServerHttp2Stream, headers) => {
     const forwarded = member.request(headers);
     let unread = Buffer.alloc(0);
     call.on("data", (chunk: Buffer) => {

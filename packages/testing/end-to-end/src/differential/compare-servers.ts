@@ -122,7 +122,7 @@ async function shrink(options: CompareOptions, failing: readonly Step[]): Promis
   let size = shortest.length >> 1;
   while (size >= 1 && attempts > 0) {
     let removedAny = false;
-    for (let start = 0; start + size < shortest.length && attempts > 0; ) {
+    for (let start = 0; start + size < shortest.length && attempts > 0;) {
       const candidate = [...shortest.slice(0, start), ...shortest.slice(start + size)];
       attempts--;
       if (await parts(options, candidate)) {

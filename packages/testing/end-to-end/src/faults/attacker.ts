@@ -111,7 +111,7 @@ export class Attacker {
 
   private constructor(socket: Socket) {
     this.socket = socket;
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       this.received = Buffer.concat([this.received, chunk]);
       if (this.#parses) this.#parse();
       this.#wakeAll();

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http2";
+import { createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import {
@@ -43,7 +43,7 @@ export const commandForm = (path: string): Form => ({
 /** Counts the requests to an OTLP collector. */
 async function startCollector() {
   const collector = { requests: 0, address: "", [Symbol.dispose]: () => void server.close() };
-  const server = createServer().on("stream", (stream) => {
+  const server = createServer().on("stream", (stream: ServerHttp2Stream) => {
     collector.requests++;
     stream.on("error", () => {}).resume();
     stream.respond({ "content-type": "application/grpc", "grpc-status": 0 }, { endStream: true });

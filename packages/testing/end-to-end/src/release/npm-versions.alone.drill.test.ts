@@ -14,7 +14,7 @@ import {
 import { npmInstall, REGISTRY_ACCESS, run } from "./user-commands.ts";
 
 const NEWEST = "12.2.3";
-const VERSIONS = ["10.9.11", "11.19.1", NEWEST];
+const VERSIONS = ["11.19.1", NEWEST];
 
 /** Returns the first command on a page that starts with `prefix`. */
 function documented(prefix: string, page = "docs/start/installation.md"): string {
@@ -29,9 +29,7 @@ function skipGit(version: string): string | false {
 }
 
 for (const version of VERSIONS) {
-  const isTooNew = version === NEWEST && Number.parseInt(process.versions.node, 10) < 22;
-
-  test(`npm ${version}`, { skip: isTooNew && "needs Node.js 22" }, async (t) => {
+  test(`npm ${version}`, async (t) => {
     using directory = TemporaryDirectory.create({ name: "npm-version" });
     const project = (name: string): string => {
       const folder = join(directory.path, name);

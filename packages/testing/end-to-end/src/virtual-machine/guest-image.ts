@@ -16,7 +16,7 @@ import { join } from "node:path";
 
 const SUITE = "bookworm";
 const PACKAGES =
-  "linux-image-cloud-amd64,tiny-initramfs,systemd-sysv,udev,dbus,apparmor,docker.io,docker-compose,curl,openssl,libstdc++6,iproute2,kmod,openssh-server,openssh-client,sudo,libnss3-tools";
+  "linux-image-cloud-amd64,tiny-initramfs,systemd-sysv,udev,dbus,apparmor,docker.io,docker-compose,curl,openssl,libstdc++6,libatomic1,iproute2,kmod,openssh-server,openssh-client,sudo,libnss3-tools";
 
 /** The guest prints this marker and an exit code after booting and after each script. */
 export const DONE_MARKER = "@@done ";

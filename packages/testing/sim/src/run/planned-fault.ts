@@ -19,12 +19,7 @@ export const faultClasses = [
  * the other classes.
  */
 export type FaultClass =
-  | (typeof faultClasses)[number]
-  | "version"
-  | "auth"
-  | "stall"
-  | "failover"
-  | "absentVoter";
+  (typeof faultClasses)[number] | "version" | "auth" | "stall" | "failover" | "absentVoter";
 
 export interface PlannedFault {
   readonly atMs: number;

@@ -80,7 +80,7 @@ function pickFile(member: SimulatedMember, random: SeededRandom): string | null 
 function recordsOf(content: Uint8Array): { readonly from: number; readonly to: number }[] {
   const records: { from: number; to: number }[] = [];
   const view = new DataView(content.buffer, content.byteOffset, content.length);
-  for (let from = 0; from + 8 <= content.length; ) {
+  for (let from = 0; from + 8 <= content.length;) {
     const low = view.getUint32(from, true);
     const to = from + 8 + low + (content[from + 7]! & 7);
     if (low === 0 || to > content.length) break;

@@ -1,6 +1,6 @@
 module kvorum.test/go-client
 
-go 1.26.8
+go 1.27.0
 
 require (
 	go.etcd.io/etcd/api/v3 v3.7.4

@@ -10,7 +10,7 @@ async function withServer(
   body: (port: number) => Promise<void>,
 ): Promise<void> {
   const server: Http2Server = createServer();
-  server.on("stream", (stream, headers) => {
+  server.on("stream", (stream: ServerHttp2Stream, headers) => {
     stream.on("error", () => undefined);
     onStream(stream, headers[":path"] ?? "");
   });

@@ -47,7 +47,7 @@ export class ProcessTree {
     }
     // Suspend the processes first, so that none can start another between the search and the kill.
     const seen = new Set<number>();
-    for (let hasStopped = true; hasStopped; ) {
+    for (let hasStopped = true; hasStopped;) {
       hasStopped = false;
       for (const pid of this.#find()) {
         if (!seen.has(pid) && send(pid, "SIGSTOP")) hasStopped = true;

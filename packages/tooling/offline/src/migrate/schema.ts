@@ -65,7 +65,7 @@ export function planMigration(
     throw rejection(`version "${formatVersion(later)}" is not supported`);
   }
   const steps: MinorVersion[] = [];
-  for (let { minor } = current; minor !== target.minor; ) {
+  for (let { minor } = current; minor !== target.minor;) {
     minor += direction;
     steps.push({ major, minor });
   }

@@ -50,7 +50,7 @@ export class RandomLoad {
    * records the resulting state.
    */
   async run(count: number, members: readonly ClusterMember[] = this.#cluster.up): Promise<void> {
-    for (const goal = this.states.size + count; this.states.size < goal; ) {
+    for (const goal = this.states.size + count; this.states.size < goal;) {
       const member = members[this.#random.below(members.length)]!;
       const etcd = this.clientOf(member);
       try {

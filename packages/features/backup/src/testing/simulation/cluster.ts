@@ -257,7 +257,7 @@ export class ModelMember {
         await process.sleep(this.#hasLeader ? 5 : 7000);
         if (!this.#hasLeader) return new Error("etcdserver: request timed out");
         this.#apply();
-        for (const { lastIndex } = cluster; this.appliedIndex < lastIndex; )
+        for (const { lastIndex } = cluster; this.appliedIndex < lastIndex;)
           await process.sleep(200);
         return null;
       },

@@ -53,7 +53,7 @@ test("readRevisions() returns every revision once and whole, wherever the pages 
     for (const maxPageChanges of [7, 500, 501]) {
       const { readPage } = timeline(sizes, maxPageChanges);
       const found = [];
-      for (let before: number | null | undefined; before !== null; ) {
+      for (let before: number | null | undefined; before !== null;) {
         const past = await readRevisions(readPage, before);
         found.push(...past.revisions);
         before = past.before;

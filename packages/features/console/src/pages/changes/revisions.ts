@@ -64,7 +64,7 @@ export async function readRevisions(
     open = [];
   };
   let current: number | undefined;
-  for (let position: Query = { before }; ; ) {
+  for (let position: Query = { before }; ;) {
     // One more change shows whether the last revision of a full page is complete.
     const page = await readPage({ ...position, limit: PAGE_CHANGES + 1 });
     current ??= page.revision;

@@ -18,7 +18,7 @@ describe("the maintenance page", { skip: skipWithoutBrowser }, () => {
     assert.equal(await members.getByText("Idle").count(), 3);
 
     const value = "x".repeat(200_000);
-    for (let at = 0; (await fixture.fetch("PUT", `keys/large/${at}`, value)).ok; ) at++;
+    for (let at = 0; (await fixture.fetch("PUT", `keys/large/${at}`, value)).ok;) at++;
     await page.getByText("Blocked on m1, m2, m3").waitFor();
     await page.getByText("Current keys fill most of the quota").waitFor();
     await assertAccessible(page);

@@ -121,7 +121,7 @@ async function addAccounts(fixture: ConsoleCluster): Promise<void> {
 
 /** Reads and writes at a varying rate, so that the charts have something to show. */
 export async function sendTraffic(fixture: ConsoleCluster, durationMs: number): Promise<void> {
-  for (const endMs = Date.now() + durationMs; Date.now() < endMs; ) {
+  for (const endMs = Date.now() + durationMs; Date.now() < endMs;) {
     const reads = Math.round(4 + 2 * Math.sin(Date.now() / 3000));
     await Promise.all([
       fixture.api("PUT", "keys/workers/heartbeat", String(Date.now())),

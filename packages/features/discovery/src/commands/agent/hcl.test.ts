@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CatalogError } from "@kvorum/catalog";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseHcl } from "./hcl.ts";
 
 /** A value and one way to write it. */
@@ -56,12 +56,12 @@ function body(depth: number): fc.Arbitrary<Written> {
     ]);
 }
 
-test("a document is read back in any layout", () => {
-  fc.assert(fc.property(body(2), ([value, text]) => assert.deepEqual(parseHcl(text), value)));
+test("a document is read back in any layout", async () => {
+  await fc.assert(fc.property(body(2), ([value, text]) => assert.deepEqual(parseHcl(text), value)));
 });
 
-test("a file that is truncated inside a block is rejected with a line", () => {
-  fc.assert(
+test("a file that is truncated inside a block is rejected with a line", async () => {
+  await fc.assert(
     fc.property(body(2), fc.nat(), ([, text], length) =>
       assert.throws(
         () => parseHcl(`a {${text.slice(0, length % (text.length + 1))}`),

@@ -91,7 +91,7 @@ class Parser {
   #interpolation(): string | null {
     const start = this.#offset;
     if (!this.#match(/\$\{/y)) return null;
-    for (let open = 1; open > 0; ) {
+    for (let open = 1; open > 0;) {
       const brace = this.#match(/[^{}]*([{}])/y)?.[1];
       if (brace === undefined) throw this.#expected('"}"');
       open += brace === "{" ? 1 : -1;

@@ -52,8 +52,7 @@ export interface ConsulRequest {
 
 /** Encoded JSON, whole or as a stream. `?pretty` has already been applied. */
 export type JsonBody =
-  | { readonly json: Uint8Array }
-  | { readonly chunks: AsyncIterable<Uint8Array> };
+  { readonly json: Uint8Array } | { readonly chunks: AsyncIterable<Uint8Array> };
 
 export interface Reply<Body = string | Uint8Array | JsonBody> {
   readonly status: number;

@@ -126,7 +126,7 @@ function* addEntries(
   keysOnly: boolean,
   list: JsonList,
 ): Generator<void, void> {
-  for (const reader = new Reader(response); reader.position < response.length; ) {
+  for (const reader = new Reader(response); reader.position < response.length;) {
     const tag = reader.tag();
     if (tag !== KVS_TAG) {
       reader.skip(tag);

@@ -21,7 +21,7 @@ export class Snapshot {
 
   /** Yields each key in order, and null after a bounded search that has found none yet. */
   *keys(interval: Interval): Generator<Uint8Array | null, void, void> {
-    for (let rest: Interval | null = interval; rest !== null; ) {
+    for (let rest: Interval | null = interval; rest !== null;) {
       checkReadable(this.#calls, this.revision);
       const found = this.#calls.host.replica.keys.seek(rest, this.revision);
       if (found === null) return;

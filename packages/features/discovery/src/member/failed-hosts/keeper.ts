@@ -99,7 +99,7 @@ export class FailedHostKeeper {
   async #updateBatch(names: string[], signal: AbortSignal): Promise<boolean> {
     const nowMs = Math.floor(this.#ports.clock.wallMs());
     const updates: Promise<boolean>[] = [];
-    for (let count = 0; count < BATCH_WRITES && names.length > 0; ) {
+    for (let count = 0; count < BATCH_WRITES && names.length > 0;) {
       const name = names.pop()!;
       this.#pending.delete(name);
       const writes = retentionWrites(this.#view, name, {

@@ -15,7 +15,7 @@ export interface WalRecord {
 
 /** Appends the complete records from `offset` on, and returns the offset after them. */
 export function readRecords(file: number, offset: number, records: WalRecord[]): number {
-  for (let at = offset; ; ) {
+  for (let at = offset; ;) {
     const header = Buffer.alloc(8);
     readSync(file, header, 0, 8, at);
     const frame = Buffer.alloc(header.readUInt32LE(0));

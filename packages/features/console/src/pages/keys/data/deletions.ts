@@ -60,7 +60,7 @@ export interface UndoOptions {
  */
 export async function undoDeletion(deleted: DeletedKeys, options: UndoOptions): Promise<number> {
   let [skipped, conflicts] = [0, 0];
-  for (let cursor: string | null | undefined; cursor !== null; ) {
+  for (let cursor: string | null | undefined; cursor !== null;) {
     const page = await readDeleted(deleted, { limit: RESTORE_PAGE_KEYS, cursor });
     options.onPage(page.entries);
     const expired = await expiredLeases(page.entries.map(({ lease }) => lease));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { merge } from "./merge.ts";
 
 test("edits merge only if they do not touch", () => {
@@ -22,7 +22,7 @@ test("an edit is not applied to another section with equal lines", () => {
   assert.equal(merge(text(3), text(0), text(3, 9)), text(0, 9));
 });
 
-test("a merge contains each side's edits at their own positions", () => {
+test("a merge contains each side's edits at their own positions", async () => {
   // Few distinct lines make many positions look alike.
   const line = fc.record({
     text: fc.constantFrom("x", "y", "z"),
@@ -43,6 +43,6 @@ test("a merge contains each side's edits at their own positions", () => {
     assert.equal(merged, editedBy("mine", "theirs"));
     merges++;
   });
-  fc.assert(property, { seed: 1, numRuns: 2000 });
+  await fc.assert(property, { seed: 1, numRuns: 2000 });
   assert.ok(merges > 1000, `${merges} merges`);
 });

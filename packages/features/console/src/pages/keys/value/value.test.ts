@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isKubernetesValue, parseKubernetes } from "@kvorum/key-formats/kubernetes";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { kubernetesObject } from "../../../testing/kubernetes-objects.ts";
 import { detectFormat, fromHex, indentJson, toHex } from "./formats.ts";
 import { diffValues } from "./line-diff.ts";
@@ -16,8 +16,8 @@ test("the format of a value is detected", () => {
   );
 });
 
-test("indenting JSON or showing it as YAML changes no value", () => {
-  fc.assert(
+test("indenting JSON or showing it as YAML changes no value", async () => {
+  await fc.assert(
     fc.property(
       fc.jsonValue(),
       (value) => indentJson(JSON.stringify(value)) === JSON.stringify(value, null, 2),
