@@ -38,7 +38,7 @@ export class UpstreamWatch implements Watch {
   }
 
   async *[Symbol.asyncIterator](): AsyncIterator<WatchResponse> {
-    for (let inner: Watch | null = null; inner !== this.#inner; ) {
+    for (let inner: Watch | null = null; inner !== this.#inner;) {
       inner = this.#inner;
       for await (const response of inner) {
         if (this.#isCanceled) return;

@@ -62,7 +62,7 @@ export interface PasswordAlgorithm {
 /** @param options.cost - the logarithm of the number of rounds, from 4 to 31. */
 export function bcryptAlgorithm({ cost }: { cost: number }): PasswordAlgorithm {
   return {
-    hash: async (password) => asGoWrites(await bcrypt().hash(password, { cost })),
+    hash: async (password) => asGoWrites(await bcrypt().hash(password, cost)),
     verify: (password, hash) => bcrypt().verify(password, hash),
   };
 }
@@ -73,7 +73,7 @@ export function bcryptAlgorithm({ cost }: { cost: number }): PasswordAlgorithm {
  */
 export function bcryptHasher({ cost }: { cost: number }): PasswordHasher {
   return {
-    hash: (password) => utf8ToBytes(asGoWrites(bcrypt().hashSync(password, { cost }))),
+    hash: (password) => utf8ToBytes(asGoWrites(bcrypt().hashSync(password, cost))),
   };
 }
 

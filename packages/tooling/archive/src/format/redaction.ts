@@ -12,7 +12,7 @@ const BCRYPT_COST = 10;
 
 export function hashPassword(password: string): Uint8Array {
   const bcrypt: typeof bcryptLibrary = createRequire(import.meta.url)("@node-rs/bcrypt");
-  return new TextEncoder().encode(bcrypt.hashSync(password, { cost: BCRYPT_COST }));
+  return new TextEncoder().encode(bcrypt.hashSync(password, BCRYPT_COST));
 }
 
 /**
