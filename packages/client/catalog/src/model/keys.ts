@@ -11,6 +11,11 @@ export const SERVICES_PREFIX = `${CATALOG_ROOT}services/`;
 export const NODES_PREFIX = `${CATALOG_ROOT}nodes/`;
 export const CHECKERS_PREFIX = `${CATALOG_ROOT}checkers/`;
 export const IMPORTS_PREFIX = `${CATALOG_ROOT}imports/`;
+/**
+ * Members write this key when query results may have changed without a write, as after a change of
+ * permissions. Its revision is a lower bound for the indexes of Consul's blocking queries.
+ */
+export const INDEX_FLOOR_KEY = `${CATALOG_ROOT}index-floor`;
 
 /** The credentials of checks. They are outside the root, so that it can be granted to any reader. */
 export const SECRETS_PREFIX = "kvorum/catalog-secrets/";

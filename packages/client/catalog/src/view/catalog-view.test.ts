@@ -24,7 +24,7 @@ test("a service's revision changes with its instances only, and never decreases"
   set("services/db/a", "a:1", 30);
   assert.deepEqual([revisionOfWeb(), view.local.revision], [20, 30]);
   set("services/web/late", "a:1", 15);
-  assert.equal(revisionOfWeb(), 21);
+  assert.equal(revisionOfWeb(), 20);
   set("services/web/a", null, 40);
   set("services/web/late", null, 50);
   assert.deepEqual([revisionOfWeb(), view.local.names()], [50, ["db"]]);

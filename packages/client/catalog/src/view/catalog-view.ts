@@ -14,6 +14,7 @@ import {
 import { invalid } from "../model/fields.ts";
 import {
   type CatalogLayout,
+  INDEX_FLOOR_KEY,
   type InstanceName,
   NODE_CHECKS,
   type ParsedKey,
@@ -65,6 +66,7 @@ export interface InstanceChange {
 }
 
 export interface CatalogChange {
+  readonly revision: number;
   /** Includes the instances of `nodeChecks`. */
   readonly instances: readonly InstanceChange[];
   /** The nodes whose record, checks or drain changed. */
@@ -118,7 +120,8 @@ export class CatalogView {
   readonly #retainedBudget: RetainedBudget;
   readonly #listeners = new Set<(change: CatalogChange) => void>();
   #loadedRevision = 0;
-  #nodesRevision = 1;
+  #isLoading = false;
+  #indexFloor = 0;
   /** The revision of a data center that is not in `#remote`. */
   #remoteFloor = 1;
 
@@ -144,6 +147,21 @@ export class CatalogView {
    */
   get isLoaded(): boolean {
     return this.#loadedRevision > 0;
+  }
+
+  /** True while the keys are being read. The view then mixes the states of two revisions. */
+  get isLoading(): boolean {
+    return this.#isLoading;
+  }
+
+  /** The revision of the last load. The view may have skipped changes up to that revision. */
+  get loadedRevision(): number {
+    return this.#loadedRevision;
+  }
+
+  /** The revision of the last write to `INDEX_FLOOR_KEY`, or 0. */
+  get indexFloor(): number {
+    return this.#indexFloor;
   }
 
   /** The services of this cluster. */
@@ -214,11 +232,6 @@ export class CatalogView {
     return [...names].sort().map((name) => this.node(name)!);
   }
 
-  /** Increases when an agent record or a node's drain changes. Instances have their own revisions. */
-  get nodesRevision(): number {
-    return this.#nodesRevision;
-  }
-
   retainedNode(name: string): RetainedNode | null {
     return this.#retainedNodes.get(name) ?? null;
   }
@@ -251,9 +264,12 @@ export class CatalogView {
   }
 
   /** Like `nodeFacts`, but also works for an imported instance. */
-  nodeFactsOf({ datacenter, node, keys, hasFailedHost }: Instance): NodeFacts {
-    if (hasFailedHost) return withoutAgent(this.nodeFacts(node));
-    if (datacenter === this.layout.datacenter) return this.nodeFacts(node);
+  nodeFactsOf(
+    { datacenter, node, keys, hasFailedHost }: Instance,
+    localFacts = this.nodeFacts(node),
+  ): NodeFacts {
+    if (hasFailedHost) return withoutAgent(localFacts);
+    if (datacenter === this.layout.datacenter) return localFacts;
     return keys.importedNode ?? NO_NODE;
   }
 
@@ -276,9 +292,9 @@ export class CatalogView {
   }
 
   /**
-   * Calls `listener` synchronously after each change. The first call is made after the initial
-   * load, and reports every instance as new. The listener must not throw. Returns a function that
-   * unsubscribes.
+   * Calls `listener` synchronously after each change, and after each load. The first call is made
+   * after the initial load, and reports every instance as new. The listener must not throw. Returns
+   * a function that unsubscribes.
    */
   subscribe(listener: (change: CatalogChange) => void): () => void {
     this.#listeners.add(listener);
@@ -288,6 +304,7 @@ export class CatalogView {
   /** Applies the updates atomically. Updates that change nothing, and unrelated keys, are skipped. */
   apply(updates: Iterable<KeyUpdate>, revision: number): void {
     const batch = new Batch();
+    const indexFloor = this.#indexFloor;
     for (const update of updates) this.#update(update, batch);
     // The instances of a node depend on the node's checks, so those are rebuilt first.
     const holders = this.#rebuild(batch.nodeChecks.values(), revision);
@@ -295,16 +312,17 @@ export class CatalogView {
       for (const instance of this.#instancesByNode.get(node) ?? [])
         batch.instances.set(pathOf(instance), instance);
     }
-    if (batch.nodes.size > 0) this.#nodesRevision = Math.max(this.#nodesRevision + 1, revision);
     const instances = [...holders, ...this.#rebuild(batch.instances.values(), revision)];
     const { checkersChanged, importsChanged } = batch;
     const hasChanged = instances.length + batch.nodes.size > 0 || checkersChanged || importsChanged;
-    if (this.isLoaded && hasChanged)
-      this.#notify({ instances, nodes: [...batch.nodes], checkersChanged, importsChanged });
+    const nodes = [...batch.nodes];
+    if (this.isLoaded && (hasChanged || this.#indexFloor > indexFloor))
+      this.#notify({ revision, instances, nodes, checkersChanged, importsChanged });
   }
 
   /** Starts a read of all keys, which also reconsiders the keys that the view omits. */
   startLoad(): void {
+    this.#isLoading = true;
     this.#budget.startLoad();
     this.#retainedBudget.startLoad();
   }
@@ -317,13 +335,24 @@ export class CatalogView {
       missing.map((key) => ({ key, entry: null })),
       revision,
     );
-    if (this.isLoaded) return;
+    const isReload = this.isLoaded;
+    this.#isLoading = false;
     this.#loadedRevision = revision;
-    this.#nodesRevision = revision;
+    if (isReload) {
+      this.#notify({
+        revision,
+        instances: [],
+        nodes: [],
+        checkersChanged: false,
+        importsChanged: false,
+      });
+      return;
+    }
     this.#remoteFloor = revision;
     const tables = [this.#local, this.#nodeChecks, ...this.#remote.values()];
     for (const table of tables) table.raiseFloor(revision);
     this.#notify({
+      revision,
       instances: tables.flatMap((one) =>
         [...one.all()].map((current) => ({ previous: null, current })),
       ),
@@ -364,6 +393,8 @@ export class CatalogView {
   }
 
   #update({ key, entry }: KeyUpdate, batch: Batch): void {
+    if (key === INDEX_FLOOR_KEY)
+      this.#indexFloor = Math.max(this.#indexFloor, entry?.revision ?? 0);
     const parsed = parseKey(this.layout, key);
     if (parsed === null) return;
     const owner = ownerOf(parsed);
@@ -465,8 +496,7 @@ export class CatalogView {
 
   #rebuild(names: Iterable<FullName>, revision: number): InstanceChange[] {
     const changes: InstanceChange[] = [];
-    // The changed services, each with its revision before the change.
-    const touched = new Map<ServiceTable, Map<string, number>>();
+    const touched = new Map<ServiceTable, Set<string>>();
     const datacenters = new Set<string>();
     for (const name of names) {
       datacenters.add(name.datacenter);
@@ -481,20 +511,12 @@ export class CatalogView {
       if (current === null && keys.health === null && keys.unreadableDefinition === null)
         this.#instanceKeys.delete(pathOf(name));
       if (previous === null && current === null) continue;
-      const services = touched.get(table) ?? new Map<string, number>();
-      touched.set(table, services.set(name.service, table.revisionOf(name.service)));
+      touched.set(table, (touched.get(table) ?? new Set<string>()).add(name.service));
       table.set(name.service, name.id, current);
       if (isLocal) this.#indexByNode(previous, current);
       changes.push({ previous, current });
     }
-    for (const [table, services] of touched) {
-      table.touch(services.keys(), revision);
-      for (const [service, before] of services)
-        assertFeature(
-          table.revisionOf(service) > before,
-          "a service changed without a new revision",
-        );
-    }
+    for (const [table, services] of touched) table.touch(services, revision);
     for (const name of datacenters) {
       const table = this.#remote.get(name);
       if (table?.isEmpty !== true) continue;

@@ -11,9 +11,8 @@ interface Service {
 export type Services = Omit<ServiceTable, "set" | "touch" | "raiseFloor">;
 
 /**
- * The services of one data center. Each query result has the revision of its last change, including
- * deletions. That revision is at least 1, never decreases, and increases whenever the result
- * changes.
+ * The services of one data center. Each query result has a revision that is at least that of its
+ * last change, including deletions. That revision is at least 1, and never decreases.
  */
 export class ServiceTable {
   readonly #services = new Map<string, Service>();
@@ -27,6 +26,7 @@ export class ServiceTable {
    */
   #floor = 1;
   #revision = 1;
+  #sorted: readonly Instance[] | null = null;
   readonly #maxDeleted: number;
 
   /** @param maxDeleted - how many deleted services keep an individual revision. */
@@ -68,6 +68,12 @@ export class ServiceTable {
     for (const { instances } of this.#services.values()) yield* instances.values();
   }
 
+  /** The instances of all services, by service and ID. Returns the same array until one changes. */
+  sorted(): readonly Instance[] {
+    this.#sorted ??= this.names().flatMap((name) => this.instances(name));
+    return this.#sorted;
+  }
+
   /** Returns the revision of `instances(service)`, even if the service has no instances. */
   revisionOf(service: string): number {
     return this.#services.get(service)?.revision ?? this.#deleted.get(service) ?? this.#floor;
@@ -100,22 +106,19 @@ export class ServiceTable {
         this.#spellings.set(name.toLowerCase(), { names: new Set([name]), revision: this.#floor });
     }
     service.sorted = null;
+    this.#sorted = null;
     if (instance === null) service.instances.delete(id);
     else service.instances.set(id, instance);
   }
 
-  /**
-   * Records that the services changed at `revision`. Each prefix has a separate watch, so changes
-   * can arrive out of order. The result's revision must increase even then, or a blocking query
-   * would miss the change.
-   */
+  /** Records that the services changed at `revision`. */
   touch(names: Iterable<string>, revision: number): void {
-    this.#revision = Math.max(this.#revision + 1, revision);
+    this.#revision = Math.max(this.#revision, revision);
     for (const name of names) {
       const service = this.#services.get(name)!;
-      service.revision = Math.max(service.revision + 1, revision);
+      service.revision = Math.max(service.revision, revision);
       const group = this.#spellings.get(name.toLowerCase())!;
-      group.revision = Math.max(group.revision + 1, service.revision);
+      group.revision = Math.max(group.revision, service.revision);
       if (service.instances.size > 0) continue;
       this.#services.delete(name);
       this.#deleted.set(name, service.revision);

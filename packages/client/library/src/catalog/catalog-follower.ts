@@ -10,7 +10,7 @@ import { keyText } from "../keys.ts";
 import { PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
 import type { Store } from "../store.ts";
 import { isTransient } from "../transient-errors.ts";
-import { type Change, needsReload, type Watch } from "../watch.ts";
+import { type Change, needsReload, type RevisionChanges, type Watch } from "../watch.ts";
 import { catalogPrefixes, type LoadableView, loadCatalog } from "./read-catalog.ts";
 
 export interface FollowOptions {
@@ -24,6 +24,11 @@ export interface FollowOptions {
    * client that has a single endpoint.
    */
   readonly serializable?: boolean;
+  /**
+   * Applies one revision at a time, and only once every watch has reached it. Outside a load, the
+   * view is then exactly the state at `revision`. Each change costs a progress request.
+   */
+  readonly inOrder?: boolean;
   /** How often to check whether the view needs a reload. */
   readonly reloadIntervalMs?: number;
 }
@@ -43,7 +48,7 @@ export class CatalogFollower<
   readonly #options: FollowOptions;
   readonly #waiters = new Set<{ readonly revision: number; resolve(): void }>();
   #feeds: readonly Feed[] = [];
-  #pending: { readonly revision: number; readonly changes: readonly Change<unknown>[] }[] = [];
+  #pending: RevisionChanges<unknown>[] = [];
   #isFlushScheduled = false;
   #isRequestingProgress = false;
   #revision = 0;
@@ -54,7 +59,10 @@ export class CatalogFollower<
     this.#options = options;
   }
 
-  /** The view includes every change up to this revision. Unrelated writes do not advance it. */
+  /**
+   * The view includes every change up to this revision. Unrelated writes do not advance it. It is 0
+   * during a load.
+   */
   get revision(): number {
     return this.#revision;
   }
@@ -98,22 +106,24 @@ export class CatalogFollower<
   }
 
   /**
-   * Requests a progress notification on each watch, because a write outside the watched prefix
-   * produces no event.
+   * Requests a progress notification on each watch that has not reached `revision`, because a write
+   * outside the watched prefix produces no event.
    */
-  #requestProgress(): void {
-    for (const { watch } of this.#feeds) watch.requestProgress();
+  #requestProgress(revision = Number.POSITIVE_INFINITY): void {
+    for (const feed of this.#feeds) if (feed.revision < revision) feed.watch.requestProgress();
     if (this.#isRequestingProgress) return;
     this.#isRequestingProgress = true;
     // The server ignores the request while a watch is catching up.
     this.#store.ports.timers.after(PROGRESS_INTERVAL_MS, () => {
       this.#isRequestingProgress = false;
-      if (this.#waiters.size > 0 && !this.#store.closing.aborted) this.#requestProgress();
+      const isNeeded = this.#waiters.size + this.#pending.length > 0;
+      if (isNeeded && !this.#store.closing.aborted) this.#requestProgress();
     });
   }
 
   async #loadAndWatch(outer: AbortSignal): Promise<void> {
     const { prefixes = catalogPrefixes(this.view.layout!), serializable = false } = this.#options;
+    this.#revision = 0;
     const loaded = await loadCatalog(this.#store, this.view, prefixes, {
       signal: outer,
       serializable,
@@ -161,16 +171,23 @@ export class CatalogFollower<
   #flush(): void {
     this.#isFlushScheduled = false;
     if (this.#feeds.length === 0) return;
-    const pending = this.#pending;
+    const reached = Math.min(...this.#feeds.map(({ revision }) => revision));
+    const pending = this.#pending.sort((a, b) => a.revision - b.revision);
+    const newest = pending.at(-1)?.revision ?? 0;
     this.#pending = [];
-    if (pending.length > 0) {
-      const updates = pending.flatMap(({ changes }) => changes.flatMap(toUpdate));
-      this.view.apply(
-        updates,
-        pending.reduce((newest, { revision }) => Math.max(newest, revision), 0),
-      );
+    const { inOrder = false } = this.#options;
+    const batches = new Map<number, KeyUpdate[][]>();
+    for (const { revision, changes } of pending) {
+      if (inOrder && revision > reached) this.#pending.push({ revision, changes });
+      else {
+        const at = inOrder ? revision : newest;
+        if (!batches.has(at)) batches.set(at, []);
+        batches.get(at)!.push(changes.flatMap(toUpdate));
+      }
     }
-    this.#advance(Math.min(...this.#feeds.map(({ revision }) => revision)));
+    for (const [revision, updates] of batches) this.view.apply(updates.flat(), revision);
+    this.#advance(reached);
+    if (this.#pending.length > 0) this.#requestProgress(newest);
   }
 
   #advance(revision: number): void {

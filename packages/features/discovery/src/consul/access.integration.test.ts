@@ -90,8 +90,8 @@ test("a blocking query that started without a token does not hide services after
   const root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
   t.after(() => root.close());
   await root.auth.disable();
+  assert.equal((await waiting).json.length, 2);
   await etcd.put("services/db/3", '{"address":"10.0.0.3:1"}');
-  assert.equal((await waiting).json.length, 3);
   assert.equal((await ok("GET health/service/db")).json.length, 3);
 });
 
@@ -109,6 +109,30 @@ test("a blocking query is denied if its user gets a new password while it waits"
   await root.put("consul/app/a", "2");
   await root.put("services/db/3", '{"address":"10.0.0.3:1"}');
   for (const { status } of await Promise.all(waiting)) assert.equal(status, 403);
+});
+
+test("a change of permissions wakes the watchers of every filtered result", async (t) => {
+  const { blocked, ok, url } = await startWithAuth(t);
+  await ok("PUT session/create", as("root:pw"));
+  const paths = [
+    "health/service/hidden?",
+    "health/node/10.0.0.2?",
+    "health/state/critical?",
+    "kv/?recurse&",
+    "session/list?",
+  ];
+  const before = await Promise.all(paths.map((path) => ok(`GET ${path}`, alice)));
+  const waiting = paths.map((path, at) => ok(`GET ${path}index=${before[at]!.index}`, alice));
+  await blocked(paths.length);
+  const root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
+  t.after(() => root.close());
+  await root.raw.auth.userGrantRole({ user: "alice", role: "root" });
+  const after = await Promise.all(waiting);
+  const floor = await root.getAll({ prefix: "kvorum/catalog/index-floor" });
+  for (const [at, { index, json }] of after.entries()) {
+    assert.equal(index, floor[0]!.revision, paths[at]);
+    assert.ok(json.length > before[at]!.json.length, paths[at]);
+  }
 });
 
 test("writes need the caller's permission", async (t) => {

@@ -360,7 +360,7 @@ test("concurrent registrations succeed while they move the services of their nod
   }
 });
 
-test("a watcher of one service is woken if it may have seen a state that this member skipped", async (t) => {
+test("a watcher is woken if it may have seen a state that this member skipped", async (t) => {
   const { blocked, ok, register } = await startWithChecker(t);
   await register({ Name: "web", Check: { TTL: "10m" } });
   const paths = ["health/service/web?passing", "health/state/passing?"];
@@ -369,13 +369,13 @@ test("a watcher of one service is woken if it may have seen a state that this me
   // Another member would return this index for the first path, with the passing instance.
   const { index } = await ok("GET health/service/web");
   await ok("PUT agent/check/fail/service:web");
-  const woken = await ok(`GET ${paths[0]}&index=${index}`);
-  assert.deepEqual(woken.json, []);
-  assert.ok(woken.index > index);
+  const woken = await Promise.all(paths.map((path) => ok(`GET ${path}&index=${index}`)));
+  for (const response of woken) assert.ok(response.index > index);
+  assert.deepEqual(woken[0]!.json, []);
 
   const stop = new AbortController();
-  const waiting = [`${paths[0]}&index=${woken.index}`, `${paths[1]}index=${index}`].map((path) =>
-    assert.rejects(ok(`GET ${path}`, stop)),
+  const waiting = paths.map((path, at) =>
+    assert.rejects(ok(`GET ${path}&index=${woken[at]!.index}`, stop)),
   );
   await blocked(2);
   stop.abort();

@@ -1,4 +1,5 @@
 import { Dispatcher } from "@kvorum/feature-kit";
+import { localClient } from "@kvorum/feature-kit/local-client";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { counter, createMetrics, gauge } from "@kvorum/telemetry";
 import { keepFailedHosts } from "../member/failed-hosts/keeper.ts";
@@ -8,6 +9,7 @@ import type { Flags } from "./flags.ts";
 import { BlockingQueries } from "./http/blocking.ts";
 import { ConsulProtocol } from "./http/protocol.ts";
 import { AgentIndex } from "./model/agent-index.ts";
+import { IndexFloor } from "./model/index-floor.ts";
 import { CONSUL_ROUTES } from "./route-key.ts";
 import { agentRoutes } from "./routes/agent.ts";
 import { agentReadRoutes } from "./routes/agent-reads.ts";
@@ -27,9 +29,10 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
     sessions: gauge("kvorum_consul_sessions", "Sessions in the cluster."),
     waiting: gauge("kvorum_consul_blocking_queries", "Blocking queries that are waiting."),
   });
-  const blocking = new BlockingQueries(host.timers);
+  const floor = new IndexFloor(host, localClient(host, "system"));
+  const blocking = new BlockingQueries(host.timers, floor);
   metrics.waiting.readFrom(() => blocking.count);
-  const reader = new CatalogReader(host, sharedCatalog(host), blocking);
+  const reader = new CatalogReader(host, sharedCatalog(host), blocking, floor);
   keepFailedHosts(host, reader.view);
   const index = new AgentIndex(reader.view, host.flags["consul-id-scope"] === "cluster");
   const sessions = new SessionRoutes(host, reader, blocking);

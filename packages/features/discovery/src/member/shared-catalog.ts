@@ -28,7 +28,10 @@ export function sharedCatalog(
     return follower;
   }
   const view = new CatalogView(layoutOf(host), memoryLimits(processHeap().limitBytes));
-  const follower = new CatalogFollower(localClient(host, "system"), view, { serializable: true });
+  const follower = new CatalogFollower(localClient(host, "system"), view, {
+    serializable: true,
+    inOrder: true,
+  });
   host.provide(FOLLOWER, { follower, stopping: host.stopping });
   host.run("follow the catalog", () => follower.run(host.stopping));
   return follower;

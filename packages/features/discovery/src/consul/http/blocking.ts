@@ -1,11 +1,25 @@
 /** Consul's blocking queries: `?index=N` delays the response until the result's index exceeds N. */
 
-import type { Timers } from "@kvorum/base";
+import type { TimerHandle, Timers } from "@kvorum/base";
 import { httpError } from "../errors.ts";
-import { DEFAULT_WAIT_MS, MAX_BLOCKING_QUERIES, MAX_WAIT_MS, WAIT_JITTER } from "../limits.ts";
+import {
+  DEFAULT_WAIT_MS,
+  MAX_BLOCKING_QUERIES,
+  MAX_WAIT_MS,
+  UNCERTAIN_WAIT_MS,
+  WAIT_JITTER,
+} from "../limits.ts";
+import type { IndexFloor } from "../model/index-floor.ts";
 import type { ConsulRequest } from "./route.ts";
 
-export interface Watched<State extends { readonly index: number }> {
+export interface Indexed {
+  /** A revision at which the result held. */
+  readonly index: number;
+  /** The client may already have this result, so the response waits for `UNCERTAIN_WAIT_MS`. */
+  readonly isUncertain?: boolean;
+}
+
+export interface Watched<State extends Indexed> {
   read(): Promise<State>;
   /** Resolves when `state` may be outdated, or when `signal` is aborted. */
   changed(state: State, signal: AbortSignal): Promise<void>;
@@ -15,8 +29,10 @@ export class BlockingQueries {
   /** The number of queries that are waiting. */
   count = 0;
   readonly #timers: Timers;
+  readonly #floor: IndexFloor;
 
-  constructor(timers: Timers) {
+  constructor(timers: Timers, floor: IndexFloor) {
+    this.#floor = floor;
     this.#timers = timers;
   }
 
@@ -25,14 +41,16 @@ export class BlockingQueries {
    * current state.
    * @throws Problem NoLeader if the member is cut off, because it would miss the change.
    */
-  async run<State extends { readonly index: number }>(
+  async run<State extends Indexed>(
     { calls, query, signal }: ConsulRequest,
     watched: Watched<State>,
   ): Promise<State> {
     const knownIndex = query.index("index") ?? 0;
     const waitMs = query.waitMs > 0 ? Math.min(query.waitMs, MAX_WAIT_MS) : DEFAULT_WAIT_MS;
+    const isDue = ({ index, isUncertain }: State): boolean => index > knownIndex && !isUncertain;
+    if (!query.isStale) await this.#floor.settle();
     let state = await watched.read();
-    if (state.index > knownIndex) return state;
+    if (isDue(state)) return state;
     if (this.count >= MAX_BLOCKING_QUERIES) throw httpError(429, "Too many blocking queries");
     const stop = new AbortController();
     const timer = this.#timers.after(waitMs * (1 + WAIT_JITTER * Math.random()), () =>
@@ -44,9 +62,12 @@ export class BlockingQueries {
     // starts without a leader waits, so that its client does not poll in a tight loop.
     const acceptsNoLeader = query.isStale && !replica.expectsLeader;
     const unregister = acceptsNoLeader ? null : replica.whenLeaderLost(() => stop.abort());
+    let earlyTimer: TimerHandle | undefined;
     this.count++;
     try {
-      while (state.index <= knownIndex && !stop.signal.aborted) {
+      while (!isDue(state) && !stop.signal.aborted) {
+        if (state.isUncertain)
+          earlyTimer ??= this.#timers.after(UNCERTAIN_WAIT_MS, () => stop.abort());
         calls.throwIfCanceled();
         await watched.changed(state, stop.signal);
         calls.throwIfCanceled();
@@ -56,6 +77,7 @@ export class BlockingQueries {
     } finally {
       this.count--;
       timer.cancel();
+      earlyTimer?.cancel();
       unregister?.();
     }
   }

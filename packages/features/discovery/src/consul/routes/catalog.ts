@@ -1,7 +1,7 @@
 /** `/v1/catalog/` and `/v1/health/`. */
 
 import { createHash } from "node:crypto";
-import { HEALTH_STATES, type Instance, type Services } from "@kvorum/catalog";
+import { HEALTH_STATES, type Instance } from "@kvorum/catalog";
 import { httpError } from "../errors.ts";
 import { compileFilter, type Filter } from "../filter/filter.ts";
 import {
@@ -14,10 +14,10 @@ import {
 } from "../filter/selectors.ts";
 import { type ConsulRequest, jsonReply, type Route } from "../http/route.ts";
 import { listJson } from "../model/json.ts";
-import { lookUpNode, lookUpService } from "../model/name-lookup.ts";
+import { lookUpNode } from "../model/name-lookup.ts";
 import { nodeNameOf, type Presenter } from "../model/presenter.ts";
 import type { Rendered } from "../model/result-cache.ts";
-import type { CatalogQuery, CatalogReader } from "./catalog-reader.ts";
+import type { CatalogQuery, CatalogReader, CatalogSnapshot } from "./catalog-reader.ts";
 
 /** The filter defined by the `tag` and `node-meta` parameters. */
 class Selection {
@@ -51,16 +51,12 @@ class Selection {
   }
 }
 
-interface Context {
+interface Context extends CatalogSnapshot {
   readonly request: ConsulRequest;
   /** The last part of the path. */
   readonly name: string;
-  readonly presenter: Presenter;
   readonly selection: Selection;
-  readonly services: Services;
   readonly filter: Filter;
-  /** The names of the local nodes. */
-  readonly nodeNames: () => string[];
 }
 
 interface CatalogRoute {
@@ -78,13 +74,13 @@ const catalogRouteTable: readonly CatalogRoute[] = [
     path: "catalog/services",
     parameters: ["node-meta"],
     shape: catalogServiceShape,
-    *render({ filter, presenter, request, selection, services }) {
+    *render({ filter, instances, presenter, request, selection }) {
       const isFiltered = Boolean(request.query.get("filter"));
       const tags = new Map<string, Set<string>>();
       // APISIX reads the instances again only if this index changes. In Consul, it changes with each
       // registration, even if the names and tags stay the same.
       const hash = createHash("sha256");
-      for (const instance of allInstances(services)) {
+      for (const instance of instances) {
         if (presenter.isVisible(instance)) {
           const { CreateIndex, ModifyIndex, ...service } = presenter.service(instance);
           hash.update(JSON.stringify([nodeNameOf(instance), service]));
@@ -108,8 +104,8 @@ const catalogRouteTable: readonly CatalogRoute[] = [
     parameters: ["tag", "node-meta"],
     shape: catalogServiceShape,
     subject: "service name",
-    render: ({ filter, presenter, request, selection, services }) =>
-      listJson(lookUpService(request, services), (instance) =>
+    render: ({ filter, instances, presenter, selection }) =>
+      listJson(instances, (instance) =>
         selection.hasInstance(instance) ? [presenter.catalogService(instance)].filter(filter) : [],
       ),
   },
@@ -151,9 +147,9 @@ const catalogRouteTable: readonly CatalogRoute[] = [
     parameters: ["tag", "node-meta", "passing"],
     shape: healthShape,
     subject: "service name",
-    render({ filter, presenter, request, selection, services }) {
+    render({ filter, instances, presenter, request, selection }) {
       const isPassingOnly = request.query.boolean("passing");
-      return listJson(lookUpService(request, services), (instance) => {
+      return listJson(instances, (instance) => {
         if (!selection.hasInstance(instance)) return [];
         const node = nodeNameOf(instance);
         const Checks = [
@@ -174,8 +170,8 @@ const catalogRouteTable: readonly CatalogRoute[] = [
     parameters: ["node-meta"],
     shape: checkShape,
     subject: "service name",
-    render: ({ filter, presenter, request, selection, services }) =>
-      listJson(lookUpService(request, services), (instance) =>
+    render: ({ filter, instances, presenter, selection }) =>
+      listJson(instances, (instance) =>
         selection.hasInstance(instance) ? presenter.serviceChecks(instance).filter(filter) : [],
       ),
   },
@@ -243,7 +239,6 @@ function checksJson({ filter, presenter }: Context, nodes: [string, Instance[]][
 }
 
 export function catalogRoutes(reader: CatalogReader): Route[] {
-  const { view } = reader;
   const datacenters: Route = {
     method: "GET",
     path: "catalog/datacenters",
@@ -253,7 +248,6 @@ export function catalogRoutes(reader: CatalogReader): Route[] {
       return jsonReply(catalog.datacenters().map(({ name }) => name));
     },
   };
-  const nodeNames = (): string[] => view.nodes().map(({ name }) => name);
   const toRoute = (route: CatalogRoute): Route => ({
     method: "GET",
     path: route.path,
@@ -266,51 +260,43 @@ export function catalogRoutes(reader: CatalogReader): Route[] {
       const filterText = request.query.get("filter") ?? "";
       const filter = compileFilter(filterText, route.shape);
       const query: CatalogQuery = {
+        ...(route.subject === "service name" && { service: name }),
+        ...(route.subject === "node name" && { node: name }),
         key: [
           route.path,
           name,
           filterText,
           route.parameters.map((parameter) => request.query.getAll(parameter)),
         ],
-        *render(presenter, services) {
+        *render(snapshot) {
           const rendered = yield* route.render({
+            ...snapshot,
             request,
             name,
-            presenter,
-            services,
-            nodeNames,
             filter,
-            selection: new Selection(request, presenter),
+            selection: new Selection(request, snapshot.presenter),
           });
           return typeof rendered === "string" ? { body: rendered } : rendered;
         },
       };
-      return reader.read(
-        request,
-        route.subject === "service name" ? { ...query, service: name } : query,
-      );
+      return reader.read(request, query);
     },
   });
   return [datacenters, ...catalogRouteTable.map(toRoute)];
 }
 
-/**
- * Returns all instances in a stable order, so that an unchanged result renders to the same JSON.
- */
-function allInstances(services: Services): Instance[] {
-  return services.names().flatMap((name) => services.instances(name));
-}
-
 /** The selected nodes with their visible instances, sorted by name. */
 function* instancesByNode({
+  instances,
   nodeNames,
   presenter,
   selection,
-  services,
 }: Context): Generator<void, [string, Instance[]][]> {
-  const selected = nodeNames().filter((name) => presenter.hasNode(name) && selection.hasNode(name));
+  const selected = [...nodeNames()].filter(
+    (name) => presenter.hasNode(name) && selection.hasNode(name),
+  );
   const nodes = new Map<string, Instance[]>(selected.map((name) => [name, []]));
-  for (const instance of allInstances(services)) {
+  for (const instance of instances) {
     if (selection.hasInstance(instance)) {
       const name = nodeNameOf(instance);
       if (!nodes.has(name)) nodes.set(name, []);

@@ -1,5 +1,6 @@
 /** `/v1/kv/`. */
 
+import { INDEX_FLOOR_KEY } from "@kvorum/catalog";
 import { kv, watchMethod } from "@kvorum/client";
 import {
   type Calls,
@@ -27,6 +28,8 @@ interface KvState {
   readonly revision: number;
   readonly index: number;
 }
+
+const INDEX_FLOOR = ofKey(Buffer.from(INDEX_FLOOR_KEY));
 
 export function kvRoutes(host: ExtensionHost, blocking: BlockingQueries): Route[] {
   const indexes = new IndexTable();
@@ -57,12 +60,21 @@ async function get(
   const keysOnly = query.has("keys");
   const isPrefix = keysOnly || query.has("recurse");
   const interval = isPrefix ? prefixOf(request) : ofKey(keyOf(request));
+  // Permissions filter a listing, whereas a single key is either readable or denied.
+  const floor = isPrefix ? [INDEX_FLOOR] : [];
+  const readableParts = async (): Promise<Interval[]> => {
+    const parts = await permittedParts(calls, interval);
+    if (parts.length === 0) throw new Problem("PermissionDenied");
+    return parts;
+  };
   const { index, intervals, revision } = await blocking.run<KvState>(request, {
     async read() {
-      const parts = await permittedParts(calls, interval);
-      if (parts.length === 0) throw new Problem("PermissionDenied");
-      const view = await openView(calls, parts, { stale: query.isStale });
-      const summary = await calls.host.runSliced(summarize(calls.host, parts, view.revision));
+      const view = await openView(calls, await readableParts(), { stale: query.isStale });
+      // The permissions must not be older than the view.
+      const parts = await readableParts();
+      const summary = await calls.host.runSliced(
+        summarize(calls.host, [...parts, ...floor], view.revision),
+      );
       // A compaction discards deletions, so any compacted revision may have deleted a key. The
       // exception is a single key that still has a change.
       const horizon =
@@ -70,7 +82,7 @@ async function get(
       const read = { ...summary, intervals: parts, revision: view.revision, horizon };
       return { ...read, index: indexes.indexOf(read, query.index("index") ?? 0) };
     },
-    changed: (state, signal) => nextChange(calls, interval, state.revision, signal),
+    changed: (state, signal) => nextChange(calls, [interval, ...floor], state.revision, signal),
   });
   const notFound = { status: 404, body: "", index };
   if (isPrefix) {
@@ -115,12 +127,12 @@ function* summarize(
 }
 
 /**
- * Waits for the next change in `interval`. The watch needs no permission check, because its data is
+ * Waits for the next change in `intervals`. The watch needs no permission check, because its data is
  * not sent to the client. The next read checks permissions.
  */
 async function nextChange(
   calls: Calls,
-  interval: Interval,
+  intervals: readonly Interval[],
   after: number,
   signal: AbortSignal,
 ): Promise<void> {
@@ -130,9 +142,10 @@ async function nextChange(
   const stream = calls.open(watchMethod.path, { identity, isStale: true });
   const cancel = (): void => stream.cancel("canceled");
   signal.addEventListener("abort", cancel);
-  stream.write(
-    watchMethod.encode({ createRequest: { ...toRequest(interval), startRevision: after + 1 } }),
-  );
+  for (const interval of intervals)
+    stream.write(
+      watchMethod.encode({ createRequest: { ...toRequest(interval), startRevision: after + 1 } }),
+    );
   try {
     for await (const response of calls.responses(stream, watchMethod.decode)) {
       if (response.events.length > 0 || response.compactRevision !== 0) return;

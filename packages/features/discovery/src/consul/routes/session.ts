@@ -1,7 +1,7 @@
 /** `/v1/session/`. With auth, a session is visible only to the user who created it, and to root. */
 
 import { randomUUID } from "node:crypto";
-import { isAgentRecord } from "@kvorum/catalog";
+import { INDEX_FLOOR_KEY, isAgentRecord } from "@kvorum/catalog";
 import { kv, lease as leases } from "@kvorum/client";
 import { linearize, Problem, parseJsonBody } from "@kvorum/feature-kit";
 import { localClient } from "@kvorum/feature-kit/local-client";
@@ -45,7 +45,11 @@ export class SessionRoutes {
     this.#reader = reader;
     this.#blocking = blocking;
     this.#etcd = localClient(host, "system");
-    const options = { prefixes: [SESSIONS_PREFIX], serializable: true };
+    const options = {
+      prefixes: [SESSIONS_PREFIX, INDEX_FLOOR_KEY],
+      serializable: true,
+      inOrder: true,
+    };
     this.#follower = new CatalogFollower<SessionTable>(this.#etcd, this.table, options);
     this.#reaper = new SessionReaper(host, this.table, reader.follower);
     host.run("follow the sessions", () => this.#follower.run(host.stopping));
@@ -164,9 +168,9 @@ export class SessionRoutes {
     const { table } = this;
     const { access, index } = await this.#blocking.run(request, {
       read: async () => {
-        const access = await KvAccess.of(calls);
         await catchUp(this.#follower, calls, { stale: query.isStale });
-        return { access, index: table.revision };
+        // Neither the permissions nor the sessions may be older than the index.
+        return { index: table.revision, access: await KvAccess.of(calls) };
       },
       changed: (state, signal) => untilNotified(table, signal, () => table.revision > state.index),
     });

@@ -7,7 +7,7 @@ import { decodeSession, type StoredSession } from "./session.ts";
 /** The sessions of the cluster, in memory. A `CatalogFollower` calls the loading methods. */
 export class SessionTable {
   readonly needsReload = false;
-  /** The revision of the last change. It is 0 until the table is loaded. */
+  /** The revision of the last change to a session or to the index floor. It is 0 until the table is loaded. */
   revision = 0;
   readonly #sessions = new Map<string, StoredSession>();
   readonly #byNode = new MultiMap<StoredSession>();
@@ -52,13 +52,16 @@ export class SessionTable {
 
   apply(updates: Iterable<KeyUpdate>, revision: number): void {
     const ids: string[] = [];
+    let hasChanged = false;
     for (const { key, entry } of updates) {
+      hasChanged = true;
+      if (!key.startsWith(SESSIONS_PREFIX)) continue;
       const id = key.slice(SESSIONS_PREFIX.length);
       const session = entry && decodeSession(entry.valueBytes);
       this.#set(id, session && { ...session, id, revision: entry.revision, lease: entry.lease });
       ids.push(id);
     }
-    if (this.revision > 0 && ids.length > 0) this.#notify(ids, revision);
+    if (this.revision > 0 && hasChanged) this.#notify(ids, revision);
   }
 
   finishLoad(found: ReadonlySet<string>, revision: number): void {

@@ -9,6 +9,7 @@ import {
   type Instance,
   importKey,
   listingOnly,
+  NO_NODE,
   NODE_CHECKS,
   type NodeFacts,
   nodeDrainKey,
@@ -60,8 +61,15 @@ export class VisibleCatalog {
   readonly view: CatalogView;
   readonly canRead: (key: string) => boolean;
   readonly canWrite: (key: string) => boolean;
+  readonly #factsOf: (node: string) => NodeFacts;
 
-  private constructor(view: CatalogView, canRead: (key: string) => boolean, canWrite = canRead) {
+  private constructor(
+    view: CatalogView,
+    canRead: (key: string) => boolean,
+    canWrite = canRead,
+    factsOf = (node: string) => view.nodeFacts(node),
+  ) {
+    this.#factsOf = factsOf;
     this.view = view;
     this.canRead = canRead;
     this.canWrite = canWrite;
@@ -89,6 +97,16 @@ export class VisibleCatalog {
   /** The catalog of a caller without credentials. */
   static empty(view: CatalogView): VisibleCatalog {
     return new VisibleCatalog(view, () => false);
+  }
+
+  /** Returns a copy that takes the state of the local nodes from a snapshot. */
+  withNodes(nodes: ReadonlyMap<string, NodeFacts>): VisibleCatalog {
+    return new VisibleCatalog(
+      this.view,
+      this.canRead,
+      this.canWrite,
+      (node) => nodes.get(node) ?? NO_NODE,
+    );
   }
 
   /** @param name - undefined selects the local data center. @throws Problem */
@@ -121,7 +139,10 @@ export class VisibleCatalog {
       const isNodeVisible = instance.node === "" || this.#canReadNode(instance.node);
       return isNodeVisible
         ? instance
-        : withoutNodeDetails(instance, this.view.nodeFactsOf(instance));
+        : withoutNodeDetails(
+            instance,
+            this.view.nodeFactsOf(instance, this.#factsOf(instance.node)),
+          );
     }
     const key = (listing ?? foreignListing)?.key;
     return key !== undefined && this.canRead(key) ? listingOnly(instance) : null;
@@ -134,7 +155,7 @@ export class VisibleCatalog {
   }
 
   /** Returns the parts of a node's state that the caller may read. */
-  nodeFacts(name: string, { node, nodeDrain } = this.view.nodeFacts(name)): NodeFacts {
+  nodeFacts(name: string, { node, nodeDrain } = this.#factsOf(name)): NodeFacts {
     const canReadChecks = this.canRead(definitionKey({ service: NODE_CHECKS, id: name }));
     // Only registered checks have a type. The others are part of the agent's record.
     const checks = node?.checks.filter(({ type }) => canReadChecks || type === undefined) ?? [];
