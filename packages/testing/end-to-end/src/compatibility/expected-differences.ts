@@ -13,6 +13,12 @@ export interface ExpectedDifference {
 
 export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
   {
+    releases: ["0.13.0"],
+    finding:
+      /^test failed: (a range is not deleted if a safeguard is in the body|a heartbeat takes a valid state from its body)/,
+    wrongResult: "the plain API ignored parameters in a body, such as a heartbeat's state=down",
+  },
+  {
     releases: ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"],
     finding: /^test failed: recurse fails with 413 above the size limit/,
     wrongResult: "the Consul API rejected a listing above 16 MiB, so Vault could not unseal",
