@@ -127,6 +127,17 @@ test("a healthy, busy cluster has no findings at the default thresholds", () => 
   );
 });
 
+test("a member that cannot enforce the stored revocations or schemas is reported", () => {
+  const summaries = (others: Values, after: Values = {}) =>
+    diagnosis({ others, after }).findings.map(({ summary }) => summary);
+  assert.deepEqual(summaries({ schemas: 0, revokedKeys: 0 }), []);
+  assert.deepEqual(summaries({ schemas: 1 }, { schemas: 0 }), []);
+  assert.deepEqual(summaries({ schemas: 1, revokedKeys: 2 }), [
+    "m1 cannot enforce revocations",
+    "m1 cannot enforce schemas",
+  ]);
+});
+
 test("without metrics, the checks that need them are not ok", () => {
   const values = { hasLeader: 1, dbBytes: 1, dbInUseBytes: 1 };
   const members = [{ ...unreachedMember("m1", "a:1"), before: values, after: values }];

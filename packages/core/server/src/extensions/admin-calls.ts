@@ -11,25 +11,25 @@ import { GatedRoutes, learnerGate } from "../services/unary.ts";
 
 /**
  * Handles an admin call. The handler must validate `request`, because it comes from a client. If
- * the handler fails, the error's message is sent to the client.
+ * the handler fails, the error's message is sent to the client. `user` is null while auth is off.
  */
-export type AdminCallHandler = (request: unknown) => object | Promise<object>;
+export type AdminCallHandler = (request: unknown, user: string | null) => object | Promise<object>;
 
 export function registerAdminCall(
   routes: GrpcRoutes,
   member: ServedMember,
-  path: string,
+  { path, access }: { readonly path: string; readonly access: "root" | "user" },
   handler: AdminCallHandler,
 ): void {
-  const respond = async (json: string) =>
-    utf8ToBytes(JSON.stringify(await handler(JSON.parse(json))));
+  const respond = async (json: string, user: string | null) =>
+    utf8ToBytes(JSON.stringify(await handler(JSON.parse(json), user)));
   new GatedRoutes(routes, member).unary(
     path,
     bytesToUtf8,
     (json, call) => {
-      member.callers.current(call);
-      member.callers.admin(call);
-      respond(json).then(
+      const caller = member.callers.current(call);
+      if (access === "root") member.callers.admin(call);
+      respond(json, caller?.username ?? null).then(
         (response) => call.respond(response),
         (error: unknown) => call.fail(GrpcStatus.FailedPrecondition, messageOf(error)),
       );

@@ -155,6 +155,7 @@ export class ExtensionRuntime {
   ): GrpcRoutes {
     for (const register of this.#onAttach) register(member, serviceRoutes);
     const intercept = (call: CallContext) => {
+      if (this.#chain.isIdle) return null;
       const api = this.#apis.get(call.peer) ?? (call instanceof GatewayCall ? "gateway" : "grpc");
       const interception = new Interception();
       const request = new CallRequest(api, call, member.callers, interception);
@@ -254,13 +255,13 @@ export class ExtensionRuntime {
           stopping,
         }),
       addReadinessCheck: (run) => void this.readinessChecks.push({ name, run }),
-      intercept: (interceptor, { needsPhases = false } = {}) => {
+      intercept: (interceptor, { needsPhases = false, isActive } = {}) => {
         this.#needsPhases ||= needsPhases;
         assert(this.#attached === null, `extension ${name} added an interceptor after startup`);
-        this.#chain.add(interceptor, (error) => supervisor.report("interceptor", error));
+        this.#chain.add(interceptor, (error) => supervisor.report("interceptor", error), isActive);
       },
-      serveAdminCall: (path, handler) =>
-        onAttach((member, routes) => registerAdminCall(routes, member, path, handler)),
+      serveAdminCall: (path, handler, { access = "root" } = {}) =>
+        onAttach((member, routes) => registerAdminCall(routes, member, { path, access }, handler)),
       onApplied: (listener) =>
         onAttach(({ replica }) =>
           replica.appliedLog.listen((entry, outcome, isAutomatic) => {

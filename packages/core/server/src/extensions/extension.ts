@@ -119,14 +119,22 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   readonly httpBuffers: HttpBuffers;
   /**
    * Serves a unary gRPC method with JSON messages, such as `/kvorum.Backup/Status`. If auth is
-   * enabled, the caller needs the root role. Must be called in `start`.
+   * enabled, the caller needs the root role, unless `access` is `user`. Must be called in `start`.
    */
-  serveAdminCall(path: string, handler: AdminCallHandler): void;
+  serveAdminCall(
+    path: string,
+    handler: AdminCallHandler,
+    options?: { readonly access?: "root" | "user" },
+  ): void;
   /**
    * Adds an interceptor for every client request: gRPC, the gateway, v2 and extensions.
-   * `needsPhases` makes the member time each Raft entry, for `SettledProposal.phases`.
+   * `needsPhases` makes the member time each Raft entry, for `SettledProposal.phases`. While
+   * `isActive` returns false, the member may skip the interceptor, which then costs nothing.
    */
-  intercept(interceptor: Interceptor, options?: { readonly needsPhases?: boolean }): void;
+  intercept(
+    interceptor: Interceptor,
+    options?: { readonly needsPhases?: boolean; readonly isActive?: () => boolean },
+  ): void;
   /**
    * Adds a check with the extension's name to `/readyz`. `check` returns null if it passes, or the
    * reason for the failure.

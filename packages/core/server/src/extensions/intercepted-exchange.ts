@@ -41,6 +41,7 @@ export function interceptHandler(
 ): RouteHandler {
   if (chain.isEmpty) return handler;
   return (exchange, path, query) => {
+    if (chain.isIdle) return handler(exchange, path, query);
     const interception = new Interception();
     let observed = exchange;
     let isDecided = false;

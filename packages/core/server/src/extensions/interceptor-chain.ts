@@ -15,18 +15,28 @@ import type {
 type OnError = (error: unknown) => void;
 
 export class InterceptorChain {
-  readonly #entries: { readonly interceptor: Interceptor; readonly onError: OnError }[] = [];
+  readonly #entries: {
+    readonly interceptor: Interceptor;
+    readonly onError: OnError;
+    readonly isActive: (() => boolean) | undefined;
+  }[] = [];
 
   get isEmpty(): boolean {
     return this.#entries.length === 0;
+  }
+
+  /** Whether no interceptor needs to see a request now. */
+  get isIdle(): boolean {
+    for (const { isActive } of this.#entries) if (isActive?.() ?? true) return false;
+    return true;
   }
 
   /**
    * @param onError - receives any exception from the interceptor or its observers. The request
    *   still proceeds.
    */
-  add(interceptor: Interceptor, onError: OnError): void {
-    this.#entries.push({ interceptor, onError });
+  add(interceptor: Interceptor, onError: OnError, isActive?: () => boolean): void {
+    this.#entries.push({ interceptor, onError, isActive });
   }
 
   /**

@@ -183,6 +183,10 @@ export class ReplicaView {
   get authRevision(): number {
     return this.#member.store.auth.revision;
   }
+  /** The stored record of a role, which must not be modified. */
+  role(name: string): authpb.Role | undefined {
+    return this.#member.store.auth.role(name);
+  }
   /** Increases when the user gets a new password. See `Identity`. */
   passwordRevision(user: string): number {
     return this.#member.store.auth.passwordRevision(user);

@@ -1,0 +1,28 @@
+/** Finds members that cannot enforce the cluster's revocations or schemas. */
+
+import type { Evidence } from "../evidence/evidence.ts";
+import { type Report, reached } from "./rule.ts";
+
+const KINDS = [
+  { value: "revokedKeys", noun: "revocations", effect: "accepts revoked keys" },
+  { value: "schemas", noun: "schemas", effect: "accepts values that violate a schema" },
+];
+
+export function findUnenforced(evidence: Evidence, report: Report): void {
+  const members = reached(evidence).filter(({ after }) => after["startSeconds"] !== undefined);
+  for (const { value, noun, effect } of KINDS) {
+    const counts = members.flatMap(({ after }) => after[value] ?? []);
+    const stored = Math.max(0, ...counts);
+    for (const { name, after } of stored > 0 ? members : []) {
+      if (after[value] !== undefined) continue;
+      report.find({
+        severity: "critical",
+        summary: `${name} cannot enforce ${noun}`,
+        evidence: `Stored ${noun}: ${stored}. The member ${effect}.`,
+        cause: "It runs Go etcd or an earlier release of Kvorum.",
+        advice: "Upgrade the member. Until then, keep clients away from it.",
+        commands: [],
+      });
+    }
+  }
+}
