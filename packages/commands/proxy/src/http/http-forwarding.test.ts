@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { createServer, request, type Server } from "node:http";
+import { createServer, request, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { systemClock } from "@kvorum/http2";
 import { Logger } from "@kvorum/telemetry";
 import { monitor } from "../testing/idle-monitor.ts";
-import { HttpForwarding } from "./http-forwarding.ts";
+import { type ForwardingOptions, HttpForwarding } from "./http-forwarding.ts";
 import { MemberEndpoints } from "./member-endpoints.ts";
 import type { MemberTls } from "./member-tls.ts";
 import { createProxyMetrics } from "./proxy-metrics.ts";
@@ -168,4 +168,36 @@ test("HttpForwarding retries a write after a refused connection or a reset", asy
     const outcome = await sendPastFailure(t, "POST /v2/keys/jobs", fail);
     assert.deepEqual(outcome, { status: 200, retriesCount: 1 });
   }
+});
+
+test("HttpForwarding closes the v2 watches of an unhealthy member only if they have an index", async (t) => {
+  const watches: ServerResponse[] = [];
+  const member = createServer((_, response) => {
+    watches.push(response);
+    response.flushHeaders();
+  });
+  const url = `http://127.0.0.1:${await listen(member)}`;
+  const guards = new Set<() => void>();
+  const guard = (_url: string, abort: () => void) => {
+    guards.add(abort);
+    return () => guards.delete(abort);
+  };
+  const forwarding = new HttpForwarding({
+    monitor: { order: () => [url], guard } as unknown as ForwardingOptions["monitor"],
+    endpoints: { available: () => [url] } as unknown as MemberEndpoints,
+    metrics: createProxyMetrics(),
+    tls: () => noTls,
+    times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 },
+  });
+  const proxy = createServer((incoming, response) => void forwarding.handle(incoming, response));
+  t.after(() => {
+    forwarding.close();
+    for (const server of [proxy, member]) server.close().closeAllConnections();
+  });
+  const watch = `http://127.0.0.1:${await listen(proxy)}/v2/keys/a?wait=true`;
+  const [indexed, unindexed] = [await fetch(`${watch}&waitIndex=7`), await fetch(watch)];
+  for (const abort of guards) abort();
+  await assert.rejects(indexed.text(), /terminated/);
+  for (const response of watches) response.end("event");
+  assert.equal(await unindexed.text(), "event");
 });
