@@ -25,8 +25,7 @@ export function withBodyParameters(route: Route, queryString: string, body: Buff
     if (Object.hasOwn(declared, name)) {
       const parameter = declared[name]!;
       if (isUnset(value, parameter, isStrict)) continue;
-      const pairs = given.get(name) ?? [];
-      given.set(name, pairs);
+      const pairs = given.getOrInsert(name, []);
       // One value above the limit is enough for parseQuery() to reject the parameter.
       for (const item of Array.isArray(value) ? value : [value]) {
         if (pairs.length > (parameter.maxCount ?? 1)) break;
@@ -65,7 +64,7 @@ function bytesOf(name: string, value: unknown, { expected }: Parameter<unknown>)
   const isExact =
     value === undefined ||
     typeof value === "boolean" ||
-    (typeof value === "string" && !/\p{Surrogate}/u.test(value)) ||
+    (typeof value === "string" && value.isWellFormed()) ||
     (typeof value === "number" && Math.abs(value) <= Number.MAX_SAFE_INTEGER);
   if (!isExact) throw badRequest(`${name} must be ${expected}`);
   return Buffer.from(String(value ?? ""));
