@@ -226,7 +226,9 @@ test("an outdated token cannot start a Lock or Campaign", async () => {
 test("a watch's stream fails after its events have been withheld for 30 seconds", async () => {
   for (const change of ["revoke", "deleteUser"] as const) {
     const fixture = new Fixture();
-    const calls = [await fixture.watch(), await fixture.watch({ tlsCommonName: "app" })];
+    const callers = [withAgent(fixture.login(), GO), { tlsCommonName: "app" }];
+    if (change === "revoke") callers.push(fixture.login());
+    const calls = await Promise.all(callers.map((caller) => fixture.watch(caller)));
     fixture.put("before");
     fixture[change]();
     await fixture.pass(2 * WATCH_PERMISSION_GRACE_MS);
@@ -354,9 +356,26 @@ test("a new password stops the watches of earlier logins, in a way that each cli
   }
 });
 
-test("the watch of a replaced user must log in again once the user has its role", async () => {
+test("a deleted user's watch fails without a delay if its client would not resume it", async () => {
+  const invalid = errorTable.InvalidAuthToken.text;
+  for (const isSigned of [false, true]) {
+    const fixture = new Fixture({ isSigned });
+    const login = fixture.login();
+    const calls = await Promise.all(
+      [{}, PYTHON, NPM].map((agent) => fixture.watch(withAgent(login, agent))),
+    );
+    fixture.deleteUser();
+    fixture.put("a");
+    await fixture.pass();
+    assert.deepEqual(calls.map(valuesOf), [[], [], []]);
+    for (const call of calls.slice(0, 2)) assert.equal(call.errorText, invalid);
+    assert.deepEqual(cancellationsOf(calls[2]!), [`0 ${invalid}`]);
+  }
+});
+
+test("Go's client must log in again once its replaced user has its role", async () => {
   const fixture = new Fixture();
-  const call = await fixture.watch();
+  const call = await fixture.watch(withAgent(fixture.login(), GO));
   fixture.deleteUser();
   fixture.put("a");
   fixture.apply(
@@ -370,7 +389,7 @@ test("the watch of a replaced user must log in again once the user has its role"
     pb.encodeAuthUserGrantRoleRequest({ user: "app", role: "app" }),
   );
   await fixture.pass();
-  assert.deepEqual([call.errorText, valuesOf(call)], [errorTable.InvalidAuthToken.text, []]);
+  assert.deepEqual([call.status, valuesOf(call)], [GrpcStatus.Unavailable, []]);
 });
 
 test("a client that loses one permission keeps or can resume its other watch", async () => {

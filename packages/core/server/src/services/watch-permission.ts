@@ -62,10 +62,19 @@ export class WatchPermissions {
         const isOutdated = this.caller.authRevision < auth.passwordRevision(username);
         return isOutdated && tokenOf(this.#call) !== undefined ? "InvalidAuthToken" : "permitted";
       }
+      // A deleted user's token never becomes valid again. Patroni logs in as its next user without
+      // reopening its watch, so a delay would leave it with a stale leader.
+      const isTokenRevoked = auth.user(username) === undefined && tokenOf(this.#call) !== undefined;
+      if (isTokenRevoked && !reopensStream(this.#call)) return "InvalidAuthToken";
       (this.#denials ??= new WeakMap()).set(watcher, { sinceMs, authRevision });
     }
     return nowMs - sinceMs < WATCH_PERMISSION_GRACE_MS ? "withheld" : "PermissionDenied";
   }
+}
+
+/** Whether the client is Go's or Kvorum's, which log in again and resume their watches. */
+function reopensStream(call: CallContext): boolean {
+  return call.metadata("client-api-version") !== undefined;
 }
 
 /**
@@ -86,8 +95,7 @@ export function lossReport(
   if (call instanceof InnerCall) return "fail";
   const agent = call.metadata("user-agent") ?? "";
   if (loss !== "PermissionDenied") {
-    // Go's client and Kvorum's send this header.
-    if (call.metadata("client-api-version") !== undefined) return "reopen";
+    if (reopensStream(call)) return "reopen";
     // npm's etcd3 would resume with its old token, and report the rejection for only one watch.
     return agent.includes("grpc-node") ? "cancel" : "fail";
   }
