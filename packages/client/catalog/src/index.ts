@@ -2,6 +2,7 @@
 
 export { assignedChecker, canCheck } from "./checking/assignment.ts";
 export { Checker, type CheckerPorts } from "./checking/checker.ts";
+export { followsPeersUntilMs } from "./checking/flap-damping.ts";
 export type { HealthWrite } from "./checking/instance-monitor.ts";
 export { ProbeLoop, type TimePorts } from "./checking/probe-loop.ts";
 export * from "./model/address.ts";
@@ -9,6 +10,7 @@ export * from "./model/assessment.ts";
 export * from "./model/check.ts";
 export * from "./model/definition.ts";
 export * from "./model/fields.ts";
+export * from "./model/free-space.ts";
 export * from "./model/keys.ts";
 export * from "./model/limits.ts";
 export * from "./model/listing.ts";

@@ -451,3 +451,12 @@ scenario("a read returns the stored value, and never the caller's object", async
     });
   }
 });
+
+test("reset() resolves once the catalog has a checker again", async () => {
+  await using cluster = await startEtcd({ flags: { "enable-catalog": true } });
+  const client = cluster.client();
+  for (let round = 0; round < 3; round++) {
+    await cluster.reset();
+    assert.equal(await client.count({ prefix: "kvorum/catalog/checkers/" }), 1);
+  }
+});

@@ -6,6 +6,7 @@
 import { aliased, checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
 import { freePorts } from "@kvorum/base/system";
 import { Etcd, type EtcdOptions } from "@kvorum/library";
+import { waitForCheckers } from "@kvorum/library/catalog";
 import { ClientRelay } from "./client-relay.ts";
 import { ElasticTime } from "./elastic-time.ts";
 import { CLUSTER_STEP_MS, LONE_STEP_MS, MAX_MEMBERS } from "./limits.ts";
@@ -153,7 +154,10 @@ export class TestEtcd {
     this.#links.divide([]);
   }
 
-  /** Deletes all v3 and v2 keys, leases, v3 users and roles, and alarms. Revisions are not reset. */
+  /**
+   * Deletes all v3 and v2 keys, leases, v3 users and roles, and alarms. Revisions are not reset. With
+   * `enable-catalog`, resolves once a member runs health checks again.
+   */
   async reset(): Promise<void> {
     this.heal();
     using client = new Etcd({ endpoints: this.endpoints });
@@ -162,11 +166,18 @@ export class TestEtcd {
       throw new Error("disable auth before reset(): the test server has no credentials");
     }
     await client.deleteAll({});
-    for (const id of await client.leases()) await client.revoke(id);
+    for (const id of await client.leases()) {
+      await client.revoke(id).catch((error: { code?: unknown }) => {
+        // A checker revokes its own lease once its key is deleted.
+        if (error.code !== "LeaseNotFound") throw error;
+      });
+    }
     for (const user of await auth.users()) await auth.deleteUser(user);
     for (const role of await auth.roles()) await auth.deleteRole(role);
     for (const alarm of await maintenance.alarms()) await maintenance.disarm(alarm);
     for (const member of this.members) await member.clearV2Keys();
+    if (this.members.some(({ runsChecks }) => runsChecks))
+      await waitForCheckers(client, (checkers) => checkers.length > 0);
   }
 
   /** Closes the clients and stops the members. Resolves when every socket is closed. */

@@ -2,6 +2,7 @@
 
 import { isNetworkCheck } from "../model/check.ts";
 import { type Definition, versionOf } from "../model/definition.ts";
+import { hash } from "../model/hash.ts";
 import { type InstanceName, NODE_CHECKS } from "../model/keys.ts";
 import type { CheckerRecord } from "../model/records.ts";
 import type { CatalogView } from "../view/catalog-view.ts";
@@ -40,14 +41,4 @@ export function canCheck(
       : versionOf(definition);
   if (version > (checker.definitionVersion ?? 1)) return false;
   return checker.canProbe || !definition.checks.some(isNetworkCheck);
-}
-
-/** FNV-1a with MurmurHash3's finalizer. All releases must compute the same hash. */
-function hash(text: string): number {
-  let state = 0x811c9dc5;
-  for (let at = 0; at < text.length; at++)
-    state = Math.imul(state ^ text.charCodeAt(at), 0x01000193);
-  state = Math.imul(state ^ (state >>> 16), 0x85ebca6b);
-  state = Math.imul(state ^ (state >>> 13), 0xc2b2ae35);
-  return (state ^ (state >>> 16)) >>> 0;
 }

@@ -1,3 +1,4 @@
+import type { InstanceName } from "../model/keys.ts";
 import type { CatalogChange } from "../view/catalog-view.ts";
 import { hasInvalidDefinition, type Instance } from "../view/instance.ts";
 import { FairQueue } from "./fair-queue.ts";
@@ -17,8 +18,10 @@ export interface CheckerPorts extends MonitorPorts {
   /**
    * Hands all instances over to the other checkers. If no other checker exists, changes nothing and
    * resolves with false. Must not reject. Agents do not provide this method.
+   *
+   * @param sample - the instances of which most have failed.
    */
-  readonly resign?: () => Promise<boolean>;
+  readonly resign?: (sample: readonly InstanceName[]) => Promise<boolean>;
 }
 
 /** Monitors the instances that a member or an agent is responsible for, until `stop()`. */
@@ -29,7 +32,8 @@ export class Checker {
   readonly #unsubscribe: () => void;
   /** The outcome of the latest sample. All failures within one second share the same sample. */
   #sample = { startMs: Number.NEGATIVE_INFINITY, hasResigned: Promise.resolve(false) };
-  #resignation = Promise.resolve(false);
+  /** The handover that is in progress or has succeeded. */
+  #resignation: Promise<boolean> | null = null;
 
   constructor(ports: CheckerPorts) {
     this.#ports = ports;
@@ -51,6 +55,11 @@ export class Checker {
   /** The number of probes that are due but wait for a free slot. */
   get waitingProbeCount(): number {
     return this.#context.probes.waitingCount;
+  }
+
+  /** Call this when the result of `hasRemotePeer` may have changed. */
+  reconsiderHolds(): void {
+    for (const monitor of [...this.#context.held]) monitor.reconcile();
   }
 
   stop(): void {
@@ -101,33 +110,45 @@ export class Checker {
     if (resign === undefined) return true;
     const startMs = clock.monotonicMs();
     if (startMs - this.#sample.startMs >= CONFIRMATION_DELAY_MS) {
-      const hasResigned = this.#mostFail().then((isCutOff) => isCutOff && this.#resignOnce(resign));
+      const sample = this.#chooseSample();
+      const names = sample.map(({ instance }) => instance);
+      const hasResigned = this.#mostFail(sample).then(
+        (isCutOff) => isCutOff && this.#resignOnce(() => resign(names)),
+      );
       this.#sample = { startMs, hasResigned };
     }
     return !(await this.#sample.hasResigned);
   }
 
   #resignOnce(resign: () => Promise<boolean>): Promise<boolean> {
-    this.#resignation = this.#resignation.then((hasResigned) => hasResigned || resign());
+    this.#resignation ??= resign().then((hasResigned) => {
+      if (!hasResigned) this.#resignation = null;
+      return hasResigned;
+    });
     return this.#resignation;
   }
 
-  /**
-   * Probes a sample of the targets and resolves with true if most of the probes fail. Resolves as
-   * soon as the outcome is certain.
-   */
-  #mostFail(): Promise<boolean> {
+  /** Returns no sample if there are too few instances, or if no checker could take over. */
+  #chooseSample(): InstanceMonitor[] {
     const listed = [...this.#monitors.values()].filter(
       ({ isProbed, instance }) => isProbed && instance.isListed,
     );
-    const { timers, view } = this.#ports;
-    const successors = [...view.checkers.values()].filter(({ value }) => value.canProbe).length - 1;
-    if (listed.length < SAMPLE_SIZE || successors < 1) return Promise.resolve(false);
+    const { checkers } = this.#ports.view;
+    const successors = [...checkers.values()].filter(({ value }) => value.canProbe).length - 1;
+    if (listed.length < SAMPLE_SIZE || successors < 1) return [];
+    const step = listed.length / SAMPLE_SIZE;
+    return Array.from({ length: SAMPLE_SIZE }, (_, at) => listed[Math.floor(at * step)]!);
+  }
+
+  /** Resolves with true if most of the sample's probes fail, as soon as the outcome is certain. */
+  #mostFail(sample: readonly InstanceMonitor[]): Promise<boolean> {
+    const { timers } = this.#ports;
+    if (sample.length === 0) return Promise.resolve(false);
     return new Promise((resolve) => {
       const timer = timers.after(SAMPLE_TIMEOUT_MS, () => resolve(false));
       const counts = { failed: 0, passed: 0 };
-      for (let at = 0; at < SAMPLE_SIZE; at++) {
-        void listed[Math.floor((at * listed.length) / SAMPLE_SIZE)]!.failsNow().then((fails) => {
+      for (const monitor of sample) {
+        void monitor.failsNow().then((fails) => {
           counts[fails ? "failed" : "passed"]++;
           if (counts.failed <= SAMPLE_SIZE / 2 && counts.passed < SAMPLE_SIZE / 2) return;
           timer.cancel();

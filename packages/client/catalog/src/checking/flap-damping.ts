@@ -36,3 +36,12 @@ export function nextHealth(
   const isHeld = !isCritical && heldUntilMs > nowMs && heldUntilMs <= nowMs + MAX_HOLD_MS;
   return { checks, changesMs, heldUntilMs: isHeld && mayHold() ? heldUntilMs : 0 };
 }
+
+/**
+ * Returns the time until which the instance may be held, or could be after its next change. Until then,
+ * its checker must know whether the service has other listed instances. Returns 0 if it is stable.
+ */
+export function followsPeersUntilMs({ changesMs, heldUntilMs }: Health): number {
+  const oldestMs = changesMs.at(-FLAP_CHANGES);
+  return Math.max(heldUntilMs, oldestMs === undefined ? 0 : oldestMs + FLAP_WINDOW_MS);
+}

@@ -35,6 +35,8 @@ export interface HealthWrite extends InstanceName {
 export interface MonitorPorts extends TimePorts {
   readonly view: CatalogView;
   probe(instance: Instance, check: ProbedCheck): Promise<CheckResult>;
+  /** Whether the instance's service has another listed instance that `view` does not contain. */
+  readonly hasRemotePeer?: (instance: InstanceName) => boolean;
   /** Resolves with true after a round trip to a quorum. */
   isConnected(): Promise<boolean>;
   /**
@@ -203,7 +205,7 @@ export class InstanceMonitor {
 
   #plan(): HealthWrite | null {
     if (this.#instance.definition === null) return this.#planUnlisting();
-    const { view, clock } = this.#context.ports;
+    const { view, clock, hasRemotePeer } = this.#context.ports;
     const { service, id, keys } = this.#instance;
     const definition = this.#definition;
     const nowMs = Math.floor(clock.wallMs());
@@ -215,7 +217,8 @@ export class InstanceMonitor {
       nowMs,
       () =>
         definition.ignoresFlapping !== true &&
-        view.local.instances(service).some((other) => other.isListed && other.id !== id),
+        (view.local.instances(service).some((other) => other.isListed && other.id !== id) ||
+          hasRemotePeer?.(this.#instance) === true),
     );
     const heldUntilMs = health?.heldUntilMs || Number.POSITIVE_INFINITY;
     if (heldUntilMs === Number.POSITIVE_INFINITY) this.#context.held.delete(this);

@@ -27,3 +27,20 @@ export function checkAddress(path: string, address: string): HostPort {
   if (parsed !== null) return parsed;
   throw invalid(`${path} must be host:port, such as 10.0.0.7:80, not ${JSON.stringify(address)}`);
 }
+
+/**
+ * Whether a host is `0.0.0.0` or `::` in any spelling. A server listens on such an address, but a
+ * client that connects to it reaches its own host. `:::80` is `::` joined with a port.
+ */
+export function isWildcard(host: string): boolean {
+  return /^(?:[0:]*:ffff:)?0*[.:][0.:]*$|^:::\d+$/i.test(host);
+}
+
+/** Rejects a wildcard address. Other strings are accepted, because a plain listing may hold a URL. */
+export function rejectWildcard(path: string, address: string): void {
+  const authority = /^[a-z][a-z\d+.-]*:\/\/([^/?#]*)/i.exec(address)?.[1] ?? address;
+  if (!isWildcard(parseAddress(authority.trim())?.host ?? authority)) return;
+  throw invalid(
+    `${path} ${JSON.stringify(address)} is a wildcard that other hosts cannot connect to; use this host's IP address or name`,
+  );
+}

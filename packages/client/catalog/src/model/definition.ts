@@ -1,7 +1,7 @@
 /** The definition of an instance, as declared by its owner. */
 
 import { utf8ToBytes } from "@kvorum/base";
-import { checkAddress, formatAddress } from "./address.ts";
+import { checkAddress, formatAddress, rejectWildcard } from "./address.ts";
 import { type Check, type CheckInput, isAgentCheck, parseCheck } from "./check.ts";
 import { checkNodeName, checkText, Fields, invalid, isObject, unlessZero } from "./fields.ts";
 import {
@@ -66,7 +66,19 @@ export function parseDefinition(input: unknown, isCheckedByAgent = false): Defin
   const fields = new Fields(input, "");
   const definition = { ...readFields(fields, true, isCheckedByAgent), drain: null };
   fields.rejectUnknown();
+  rejectWildcard("address", definition.address);
+  rejectLargeIntegers(definition.extra);
   return definition;
+}
+
+/** Members of every release read and rewrite a definition with `JSON.parse()`, which rounds them. */
+function rejectLargeIntegers(extra: object): void {
+  const values = new Set<unknown>([extra]);
+  for (const value of values) {
+    if (typeof value === "bigint" || (Number.isInteger(value) && !Number.isSafeInteger(value)))
+      throw invalid("extra cannot hold a bigint or an integer beyond 2^53 exactly; use a string");
+    if (typeof value === "object") for (const one of Object.values(value ?? {})) values.add(one);
+  }
 }
 
 /**

@@ -2,7 +2,8 @@
 
 import { MAX_MAP_ENTRIES, MAX_NAME_LENGTH, MAX_TEXT_LENGTH } from "./limits.ts";
 
-export type CatalogErrorCode = "Invalid" | "NotFound" | "NoChecker" | "Conflict";
+export type CatalogErrorCode =
+  "Invalid" | "NotFound" | "NoChecker" | "Conflict" | "Denied" | "Full";
 
 /** A catalog request that is invalid, or that the state of the catalog does not permit. */
 export class CatalogError extends Error {

@@ -1,7 +1,8 @@
 /** The values that checkers and agents write. Times are milliseconds since the Unix epoch. */
 
 import { HEALTH_STATES, type HealthState } from "./check.ts";
-import { checkText, Fields, invalid, unlessZero } from "./fields.ts";
+import { checkText, Fields, invalid, isObject, unlessZero } from "./fields.ts";
+import type { FreeSpace } from "./free-space.ts";
 import type { CatalogLayout } from "./keys.ts";
 import { MAX_CHECKS, MAX_MAP_ENTRIES, MAX_REASON_LENGTH } from "./limits.ts";
 
@@ -71,6 +72,8 @@ export interface CheckerRecord extends CatalogLayout {
   readonly canProbe: boolean;
   /** The newest format of definitions that the member can check. Default: 1. */
   readonly definitionVersion?: number;
+  /** Absent unless the member's catalog is close to a memory limit. */
+  readonly freeSpace?: FreeSpace;
 }
 
 export interface ImportRecord {
@@ -136,7 +139,10 @@ export function decodeRetainedNode(text: string): RetainedNode {
 
 export function decodeChecker(text: string): CheckerRecord {
   const fields = fieldsOf(text);
+  const space = fields.get("freeSpace");
   return {
+    ...(isObject(space) &&
+      Object.values(space).every(Number.isFinite) && { freeSpace: space as FreeSpace }),
     name: fields.text("name"),
     canProbe: fields.flag("canProbe"),
     definitionVersion: fields.integer("definitionVersion", 1, Number.MAX_SAFE_INTEGER, 1),

@@ -4,7 +4,7 @@ import { assignedChecker } from "../checking/assignment.ts";
 import type { Check, HealthState } from "../model/check.ts";
 import type { Drain } from "../model/definition.ts";
 import type { CheckStatus } from "../model/records.ts";
-import { containsSecrets, withoutQuery } from "../model/secrets.ts";
+import { withoutQuery } from "../model/secrets.ts";
 import type { CatalogView } from "../view/catalog-view.ts";
 import type { CatalogNode, Instance } from "../view/instance.ts";
 
@@ -123,12 +123,6 @@ export function catalogWarnings(view: CatalogView): string[] {
     const subject = unchecked === 1 ? "1 instance is" : `${unchecked} instances are`;
     warnings.push(`${subject} not being checked, because no live member has ${flag}`);
   }
-  if (
-    Array.from(view.local.all()).some(({ definition }) => definition?.checks.some(containsSecrets))
-  )
-    warnings.push(
-      "the headers or query of a check are visible to readers of its service; run 'kvorum service grant' again and register the instance again",
-    );
   if (view.isIncomplete) warnings.push(INCOMPLETE_CATALOG);
   const layouts = [...view.checkers.values()].map(
     ({ value }) => `${value.datacenter}/${value.prefix}`,

@@ -12,6 +12,7 @@ import {
   readDrain,
 } from "../model/definition.ts";
 import { invalid } from "../model/fields.ts";
+import type { FreeSpace } from "../model/free-space.ts";
 import {
   type CatalogLayout,
   INDEX_FLOOR_KEY,
@@ -134,6 +135,10 @@ export class CatalogView {
   /** True if the view omits keys because of its memory limits. */
   get isIncomplete(): boolean {
     return this.#budget.isIncomplete || this.#retainedBudget.isIncomplete;
+  }
+
+  freeSpace(): FreeSpace {
+    return this.#budget.freeSpace();
   }
 
   /** True if keys that the view omits may fit now. Only a new load can add them. */

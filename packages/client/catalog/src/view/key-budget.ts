@@ -10,6 +10,7 @@
  */
 
 import { assertFeature } from "@kvorum/base";
+import { type FreeSpace, spaceKey, TOTAL_SPACE } from "../model/free-space.ts";
 import { NODE_CHECKS, type ParsedKey } from "../model/keys.ts";
 import { MAX_VALUE_BYTES } from "../model/limits.ts";
 
@@ -41,6 +42,9 @@ const [COMMA, BRACKET, BRACE] = [0x2c, 0x5b, 0x7b];
 /** The scope that contains all services. Other scope names are never empty. */
 const ALL_SERVICES = "";
 
+/** A scope with less space than this, or than a quarter of its limit, is reported by `freeSpace()`. */
+const LOW_SPACE_BYTES = 2 ** 20;
+
 export class KeyBudget {
   readonly #limits: MemoryLimits;
   readonly #keys = new Map<string, { readonly revision: number; readonly bytes: number }>();
@@ -50,6 +54,8 @@ export class KeyBudget {
   readonly #full = new Set<string>();
   /** The scopes in which a key has been skipped or evicted since the last load started. */
   readonly #incomplete = new Set<string>();
+  /** The scopes that are close to their limit. */
+  readonly #low = new Set<string>();
   #needsReload = false;
 
   constructor(limits: MemoryLimits) {
@@ -86,6 +92,21 @@ export class KeyBudget {
       if (excessBytes > 0) excess.set(scope, excessBytes);
     }
     return excess;
+  }
+
+  /** Returns the bytes that new instances may use, for the local services that are close to a limit. */
+  freeSpace(): FreeSpace {
+    const scopes = [...this.#low, ...this.#full].filter(
+      (scope) => scope === ALL_SERVICES || scope.startsWith("/"),
+    );
+    return Object.fromEntries(
+      scopes.map((scope) => [
+        scope === ALL_SERVICES ? TOTAL_SPACE : spaceKey(scope.slice(1)),
+        this.#full.has(scope)
+          ? 0
+          : Math.max(0, this.#limitOf(scope) - (this.#bytesByScope.get(scope) ?? 0)),
+      ]),
+    );
   }
 
   startLoad(): void {
@@ -160,6 +181,9 @@ export class KeyBudget {
       assertFeature(sum >= 0, "the catalog released more memory than it counted");
       if (sum === 0) this.#bytesByScope.delete(scope);
       else this.#bytesByScope.set(scope, sum);
+      const limit = this.#limitOf(scope);
+      if (limit - sum < Math.min(LOW_SPACE_BYTES, limit / 4)) this.#low.add(scope);
+      else this.#low.delete(scope);
     }
   }
 }

@@ -89,3 +89,75 @@ test("a registration that has lost its lease does not replace its successor", as
   await etcd.time.advanceSettled(10_000);
   assert.deepEqual(await addresses(), ["old:1"]);
 });
+
+const CHECKER = { name: "m", prefix: "services/", datacenter: "dc1" };
+const TTL_CHECK = { checks: [{ type: "ttl", ttlSeconds: 30 }] } as const;
+
+test("a wildcard address is rejected, with and without checks", async () => {
+  const etcd = new SmallEtcd();
+  const registry = new ServiceRegistry(etcd.connect().store);
+  const wildcards = [
+    "0.0.0.0:80",
+    "0.0.0.0",
+    "[::]:80",
+    "::",
+    ":::80",
+    "[::0]:80",
+    "[::ffff:0.0.0.0]:80",
+  ];
+  for (const options of [{}, { checks: [] }]) {
+    const registration = await registry.register("web", { address: "10.0.0.0:80" }, options);
+    for (const address of [...wildcards, "http://0.0.0.0:80/a"]) {
+      await assert.rejects(registry.register("web", { address }, options), /wildcard/, address);
+      await assert.rejects(registration.update({ address }), /wildcard/, address);
+    }
+    for (const address of [
+      "[::1]:80",
+      "::1",
+      "[fd00::]:80",
+      "0.example:80",
+      "[::ffff:10.0.0.1]:80",
+    ])
+      await registration.update({ address });
+    await registration.close();
+  }
+  assert.deepEqual([etcd.keys, etcd.leases.size], [[], 0]);
+});
+
+test("a definition rejects an integer that it cannot store exactly", async () => {
+  const registry = new ServiceRegistry(new SmallEtcd().connect().store);
+  const register = (id: unknown) =>
+    registry.register("web", { address: "a:1", extra: { ids: [id] } } as never, { checks: [] });
+  for (const id of [2 ** 60, 7340032123456789011n])
+    await assert.rejects(register(id), /extra cannot hold/);
+  await register("7340032123456789011");
+});
+
+test("a registration waits 3 s for a checker", async () => {
+  const etcd = new SmallEtcd();
+  const { store } = etcd.connect();
+  const register = () => new ServiceRegistry(store).register("web", { address: "a:1" }, TTL_CHECK);
+  const failure = assert.rejects(register(), { code: "NoChecker" });
+  await etcd.time.advanceSettled(3500);
+  await failure;
+  const registration = register();
+  await etcd.time.advanceSettled(2500);
+  await store.put("kvorum/catalog/checkers/1", JSON.stringify(CHECKER));
+  await etcd.time.advanceSettled(200);
+  await registration;
+});
+
+test("a namespaced registration fails if it relies on the members, and names the namespace", async () => {
+  const { store } = new SmallEtcd().connect();
+  const register = (options: object) =>
+    new ServiceRegistry(store.namespace("orders/")).register("web", { address: "a:1" }, options);
+  await assert.rejects(register(TTL_CHECK), /namespace "orders\/"/);
+  await register({ checks: [] });
+  await store.put("kvorum/catalog/checkers/1", JSON.stringify(CHECKER));
+  for (const options of [TTL_CHECK, { checks: [] }])
+    await assert.rejects(register(options), /namespace "orders\/"/);
+  await register({});
+  const readPrefixes = ["orders/services/"];
+  await store.put("kvorum/catalog/checkers/1", JSON.stringify({ ...CHECKER, readPrefixes }));
+  await register({ checks: [] });
+});

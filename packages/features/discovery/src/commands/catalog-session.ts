@@ -4,7 +4,7 @@ import { CatalogError, type CatalogLayout, DEFAULT_LAYOUT, layoutProblem } from 
 import { badArguments, CommandError, ExitCode, type Run } from "@kvorum/command-kit";
 import { defineRun, type Session, type SessionOptions } from "@kvorum/feature-kit/command";
 import type { Etcd } from "@kvorum/library";
-import { CatalogWriter, readCheckers } from "@kvorum/library/catalog";
+import { CatalogWriter, readCheckers, waitForCheckers } from "@kvorum/library/catalog";
 
 export interface Catalog {
   readonly etcd: Etcd;
@@ -28,8 +28,10 @@ export function defineCatalogRun(
   }, options);
 }
 
-export async function openCatalog(session: Session): Promise<Catalog> {
+/** @param needsChecker - whether to wait for a starting member, which publishes the layout. */
+export async function openCatalog(session: Session, needsChecker = false): Promise<Catalog> {
   const etcd = await session.etcd();
+  if (needsChecker) await waitForCheckers(etcd, (checkers) => checkers.length > 0);
   const layout = await findLayout(etcd, session.flags.string("catalog-prefix"));
   return { etcd, layout, writer: new CatalogWriter(etcd, layout.prefix) };
 }

@@ -4,9 +4,11 @@ import { get } from "node:https";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { until } from "@kvorum/base/testing";
-import { Etcd } from "@kvorum/library";
+import { Etcd, ServiceRegistry } from "@kvorum/library";
+import { CatalogWriter } from "@kvorum/library/catalog";
 import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { clusterFlags, enableAuth, startTestMember } from "@kvorum/testkit/features";
+import { deleteOrphanedSecrets } from "../member/leftover-keys.ts";
 import { startTarget } from "../testing/check-target.ts";
 import { startWithChecker, startWithConsul } from "./testing/consul-member.ts";
 
@@ -203,14 +205,92 @@ test("a write does not reveal whether an ID that the caller may not read exists"
   assert.deepEqual((await ok("GET health/service/web", alice)).json, []);
 });
 
-test("catalog/deregister responds with 200 for an ID that the caller may not read, and keeps it", async (t) => {
-  const { ok } = await startWithAuth(t);
+test("catalog/deregister denies a hidden ID, and an absent one unless the caller may write the node", async (t) => {
+  const { ok, send, url } = await startWithAuth(t);
   const Service = { ID: "h", Service: "unreadable", Port: 1 };
-  const body = { Node: "n", Address: "127.0.0.1", Service };
+  const Check = { CheckID: "c", ServiceID: "h" };
+  const body = { Node: "n", Address: "127.0.0.1", Service, Check };
   await ok("PUT catalog/register", { ...as("root:pw"), body });
-  for (const ServiceID of ["h", "absent"])
-    await ok("PUT catalog/deregister", { ...alice, body: { Node: "n", ServiceID } });
-  assert.equal((await ok("GET catalog/service/unreadable", as("root:pw"))).json.length, 1);
+  const own = { ...body, Service: { ID: "w", Service: "web" }, Check: null };
+  await ok("PUT catalog/register", { ...as("root:pw"), body: own });
+  const statuses = async () => {
+    const found = [];
+    for (const target of [
+      { ServiceID: "h" },
+      { CheckID: "c" },
+      { ServiceID: "x" },
+      { CheckID: "x" },
+    ])
+      found.push(
+        (await send("PUT catalog/deregister", { ...alice, body: { Node: "n", ...target } })).status,
+      );
+    return found;
+  };
+  assert.deepEqual(await statuses(), [403, 403, 403, 403]);
+  await ok("PUT catalog/deregister", { ...alice, body: { Node: "n", ServiceID: "w" } });
+  using root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
+  await root.auth.grantPermission("alice", "read and write", { prefix: "kvorum/catalog/nodes/n" });
+  assert.deepEqual(await statuses(), [403, 403, 200, 200]);
+  assert.equal((await ok("GET health/checks/unreadable", as("root:pw"))).json.length, 1);
+});
+
+test("a role without access to the secrets key never exposes the credentials of its checks", async (t) => {
+  const { ok, send, url } = await startWithAuth(t, [], startWithChecker);
+  using root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
+  using client = new Etcd({ endpoints: [url], user: "alice", password: "secret" });
+  const holders = async (text: string) =>
+    (await root.getAll({ prefix: "kvorum/" }))
+      .filter(({ value }) => value.includes(text))
+      .map(({ key }) => key);
+  const { address } = await startTarget(t);
+  const register = (Name: string, token: string) => {
+    const Check = {
+      HTTP: `http://${address}/`,
+      Interval: "1h",
+      Header: { Authorization: [token] },
+    };
+    return send("PUT agent/service/register", { ...alice, body: { Name, Port: 1, Check } });
+  };
+  const key = "kvorum/catalog-secrets/web/web@127.0.0.1";
+  for (const token of ["hunter2", "hunter3"]) {
+    assert.equal((await register("web", token)).status, 200);
+    assert.deepEqual(await holders(token), [key]);
+  }
+  await until(async () => (await ok("GET health/service/web?passing", alice)).json.length === 1);
+  await ok("PUT agent/check/register", {
+    ...alice,
+    body: { Name: "t", TTL: "1m", ServiceID: "web" },
+  });
+  await deleteOrphanedSecrets(root, Number.MAX_SAFE_INTEGER);
+  assert.deepEqual(await holders("hunter"), [key]);
+  await ok("PUT agent/service/deregister/web", alice);
+  assert.deepEqual(await holders("hunter"), []);
+
+  const checks = [{ type: "http", url: "/?key=hunter4" }] as const;
+  await assert.rejects(new ServiceRegistry(client).register("web", { address }, { checks }), {
+    code: "Denied",
+    message: /kvorum service grant ROLE web/,
+  });
+  for (const prefix of ["services/db/", "kvorum/catalog/services/db/"])
+    await root.auth.grantPermission("alice", "read", { prefix });
+  const put = (path: string) =>
+    fetch(`${url}/api/v1/services/${path}`, {
+      method: "PUT",
+      headers: { authorization: `Basic ${btoa("alice:secret")}` },
+      body: JSON.stringify({ address, checks }),
+    });
+  const lease = await client.lease(600);
+  for (const path of ["db/9", `web/9?lease=${lease.id.toString(16)}`])
+    assert.equal((await put(path)).status, 403, path);
+  assert.deepEqual(await holders("hunter"), []);
+
+  // A command cannot delete the key, so the members do that later.
+  assert.equal((await put("web/9")).status, 200);
+  await new CatalogWriter(client, "services/").deregister({ service: "web", id: "9" });
+  await deleteOrphanedSecrets(root, 1);
+  assert.deepEqual(await holders("hunter"), ["kvorum/catalog-secrets/web/9"]);
+  await deleteOrphanedSecrets(root, Number.MAX_SAFE_INTEGER);
+  assert.deepEqual(await holders("hunter"), []);
 });
 
 test("sessions belong to their creator, and locks and transactions need permission on each key", async (t) => {
@@ -285,16 +365,12 @@ test("naming a node reveals nothing about it, and a node reveals no hidden insta
 });
 
 test("a role without the secrets prefix can still register a check with headers", async (t) => {
-  const { register, url } = await startWithAuth(t, [], startWithChecker);
+  const { register } = await startWithAuth(t, [], startWithChecker);
   const target = await startTarget(t);
   const Check = { HTTP: `http://${target.address}/`, Interval: "1s", Header: { "X-Key": ["k"] } };
   await register({ Name: "web", Check }, alice);
   await until(() => target.requests.length > 0);
   assert.equal(target.requests[0]!.headers["x-key"], "k");
-  const response = await fetch(`${url}/api/v1/services`, {
-    headers: { authorization: `Basic ${btoa("root:pw")}` },
-  });
-  assert.match(await response.text(), /are visible to readers of its service/);
 });
 
 test("the audit log names the Consul API, the user and denials", async (t) => {

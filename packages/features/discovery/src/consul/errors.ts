@@ -19,10 +19,17 @@ export const transactionTooLarge = (): Problem =>
   );
 
 /**
- * NoChecker maps to status 500, because Spring Cloud Consul 5 ignores a 4xx response to a
+ * NoChecker and Full map to status 500, because Spring Cloud Consul 5 ignores a 4xx response to a
  * registration.
  */
-const catalogStatuses = { Invalid: 400, NotFound: 404, Conflict: 409, NoChecker: 500 } as const;
+const catalogStatuses = {
+  Invalid: 400,
+  NotFound: 404,
+  Conflict: 409,
+  NoChecker: 500,
+  Denied: 403,
+  Full: 500,
+} as const;
 
 /** Returns null for an unexpected error. */
 export function toProblem(error: unknown): Problem | null {

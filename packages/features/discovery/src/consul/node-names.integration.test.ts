@@ -47,3 +47,13 @@ test("a registration never replaces an instance of another node", async (t) => {
   const body = { Name: "db", ID: "a@b" };
   assert.equal((await send("PUT agent/service/register", { body })).status, 409);
 });
+
+test("force-leave ends the drains of a host that has already left", async (t) => {
+  const { etcd, ok, send } = await startWithChecker(t);
+  const key = "kvorum/catalog/services/web/1/drain";
+  await etcd.put(key, '{"owner":"o","drain":{},"node":"n"}');
+  assert.equal((await send("PUT agent/force-leave/other")).status, 500);
+  assert.notEqual(await etcd.get(key), null);
+  await ok("PUT agent/force-leave/n");
+  assert.equal(await etcd.get(key), null);
+});

@@ -8,6 +8,7 @@ import {
   decodeSavedDrain,
   definitionKey,
   type SavedDrain,
+  SECRETS_PREFIX,
   SERVICES_PREFIX,
   savedDrainKey,
 } from "@kvorum/catalog";
@@ -27,10 +28,34 @@ export async function sweepPeriodically(
   }: Pick<ExtensionHost, "clock" | "timers" | "replica" | "stopping">,
   etcd: Etcd,
 ): Promise<void> {
-  for (;;) {
+  for (let revision = 0; ;) {
     await pause(SWEEP_INTERVAL_MS, stopping, timers);
     if (stopping.aborted) return;
-    if (!replica.status().isLearner) await expireSavedDrains(etcd, Math.floor(clock.wallMs()));
+    if (replica.status().isLearner) continue;
+    await expireSavedDrains(etcd, Math.floor(clock.wallMs()));
+    await deleteOrphanedSecrets(etcd, revision);
+    revision = replica.revision;
+  }
+}
+
+/**
+ * Deletes the credentials of instances that were deregistered by a caller without access to them.
+ *
+ * @param revision - newer keys are kept, because a member writes them before the definition.
+ */
+export async function deleteOrphanedSecrets(etcd: Etcd, revision: number): Promise<void> {
+  for await (const entry of etcd.scan({ prefix: SECRETS_PREFIX }, { keysOnly: true })) {
+    const key = Buffer.from(entry.keyBytes).toString();
+    const path = key.slice(SECRETS_PREFIX.length);
+    const service = path.slice(0, path.indexOf("/", 1));
+    const definition = definitionKey({ service, id: path.slice(service.length + 1) });
+    if (entry.revision > revision || entry.lease !== null) continue;
+    if ((await etcd.entry(definition)) !== null) continue;
+    const conditions = [
+      { key: definition, revision: 0 },
+      { key, revision: entry.revision },
+    ];
+    await etcd.transaction({ if: conditions, do: [{ delete: key }] });
   }
 }
 

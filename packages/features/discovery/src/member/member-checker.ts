@@ -25,6 +25,8 @@ import { writeHealth } from "../probing/health-writer.ts";
 import { probeNetwork } from "../probing/network-probe.ts";
 import { withSecrets } from "./check-secrets.ts";
 import type { Flags } from "./flags.ts";
+import { publishFreeSpace } from "./free-space.ts";
+import { type HandoverPorts, liveSuccessors, untilSampleAgrees } from "./handover.ts";
 import { listenerPorts } from "./listener-ports.ts";
 import type { CatalogMetrics } from "./metrics.ts";
 
@@ -33,7 +35,8 @@ import type { CatalogMetrics } from "./metrics.ts";
  * leader election.
  */
 const CHECKER_TTL_SECONDS = 5;
-const RESIGNATION_MS = 60_000;
+/** How long to wait for a successor's renewal, as a share of the TTL. Renewals are a third apart. */
+const RENEWAL_WAIT_SHARE = 0.6;
 /** A quorum round trip that exceeds this timeout is treated as a network partition. */
 const QUORUM_TIMEOUT_MS = 1000;
 /**
@@ -63,6 +66,8 @@ export class MemberChecker {
   readonly #allowList: AllowList;
   #checker: Checker | null = null;
   #hasResigned = false;
+  /** The instances whose failures caused the last resignation. */
+  #sample: readonly InstanceName[] = [];
   #warnedMs = Number.NEGATIVE_INFINITY;
   #memberPorts = { atMs: Number.NEGATIVE_INFINITY, ports: new Set<number>() };
 
@@ -88,7 +93,9 @@ export class MemberChecker {
         this.#hasResigned = false;
         const { leaderId, isLearner } = replica.status();
         if (leaderId !== 0n && !isLearner) await this.#serveTerm(etcd);
-        await pause(this.#hasResigned ? RESIGNATION_MS : LEADER_POLL_MS, stopping, timers);
+        if (this.#hasResigned)
+          await untilSampleAgrees(this.#handoverPorts(etcd), this.#sample, stopping);
+        else await pause(LEADER_POLL_MS, stopping, timers);
       }
     } finally {
       etcd.close();
@@ -105,7 +112,6 @@ export class MemberChecker {
     const lease = await etcd.lease(CHECKER_TTL_SECONDS, call);
     const end = new AbortController();
     setMaxListeners(0, end.signal);
-    const ended = new Promise((resolve) => end.signal.addEventListener("abort", resolve));
     for (const signal of [stopping, lease.signal]) {
       onAbortUntil(signal, end.signal, () => end.abort());
     }
@@ -119,8 +125,11 @@ export class MemberChecker {
       };
       const key = checkerKey(this.#id);
       const { revision } = await etcd.put(key, JSON.stringify(record), { ...call, lease });
-      this.#checkUntilEnd({ etcd, lease, end }, revision);
-      await ended;
+      const term = { etcd, lease, end };
+      this.#checkUntilEnd(term, revision);
+      await publishFreeSpace(this.#view, this.#host.timers, end.signal, (freeSpace) =>
+        this.#updateRecord(term, JSON.stringify({ ...record, freeSpace })),
+      );
       if (!stopping.aborted && !this.#hasResigned)
         log.warn("health checker lost its registration; other members take over until it is back");
     } finally {
@@ -129,6 +138,31 @@ export class MemberChecker {
         log.debug("health checker lease was not revoked and will expire", { error: error.message });
       });
     }
+  }
+
+  /** Does not restore the key if a handover has deleted it. */
+  async #updateRecord({ etcd, lease, end }: Term, value: string): Promise<boolean> {
+    const key = checkerKey(this.#id);
+    try {
+      const write = { if: [{ key, lease }], do: [{ put: key, value, lease }] };
+      return (await etcd.transaction(write, { signal: end.signal })).succeeded;
+    } catch (error) {
+      if (!end.signal.aborted) this.#warn("failed to publish the catalog's free memory", error);
+      return false;
+    }
+  }
+
+  #handoverPorts(etcd: Etcd): HandoverPorts {
+    const { clock, timers, replica, stopping } = this.#host;
+    return {
+      view: this.#view,
+      clock,
+      timers,
+      raftTerm: () => replica.status().term,
+      remainingSeconds: async (lease) =>
+        (await etcd.timeToLive(lease, { signal: stopping }))?.remainingSeconds ?? null,
+      probe: (name, check) => this.#probe(name, check, stopping),
+    };
   }
 
   #checkUntilEnd(term: Term, revision: number): void {
@@ -147,7 +181,7 @@ export class MemberChecker {
       probe: (instance, check) => this.#probe(instance, check, end.signal),
       isConnected: () => this.#isConnected(),
       write: (write) => this.#write(term, write),
-      resign: () => this.#resign(term),
+      resign: (sample) => this.#resign(term, sample),
     });
     this.#checker = checker;
     // If a client deletes or overwrites the checker's key, a new term starts and writes the key
@@ -240,30 +274,41 @@ export class MemberChecker {
   }
 
   /**
-   * Resigns as a checker. The transaction requires that a successor's key is unchanged, so that one
+   * Resigns as a checker. The transaction requires that the successor's key still exists, so that one
    * checker remains if all checkers resign concurrently.
    */
-  async #resign({ etcd, end }: Term): Promise<boolean> {
-    for (const [id, { key, revision, value }] of [...this.#view.checkers]) {
-      if (id === this.#id || !value.canProbe) continue;
-      // Set the flag before the request, because the view may observe the deletion and end the term
-      // before the response arrives.
-      this.#hasResigned = true;
-      try {
-        const handOver = { if: [{ key, revision }], do: [{ delete: checkerKey(this.#id) }] };
+  async #resign({ etcd, lease, end }: Term, sample: readonly InstanceName[]): Promise<boolean> {
+    const waitMs = RENEWAL_WAIT_SHARE * lease.ttlSeconds * 1000;
+    this.#sample = sample;
+    try {
+      for await (const id of liveSuccessors(
+        this.#handoverPorts(etcd),
+        this.#id,
+        waitMs,
+        end.signal,
+      )) {
+        const successor = this.#view.checkers.get(id);
+        if (successor === undefined || end.signal.aborted) continue;
+        // Set the flag before the request, because the view may observe the deletion and end the term
+        // before the response arrives.
+        this.#hasResigned = true;
+        const isLive = { key: successor.key, lease: successor.lease! };
+        const handOver = { if: [isLive], do: [{ delete: checkerKey(this.#id) }] };
         this.#hasResigned = (await etcd.transaction(handOver)).succeeded;
-      } catch (error) {
-        // A member that cannot commit the handover must not unlist any instance either.
-        if (!end.signal.aborted) this.#warn("failed to hand over the health checks", error);
+        if (this.#hasResigned) break;
       }
-      if (!this.#hasResigned) continue;
-      this.#metrics.resignations.increment();
-      this.#host.log.warn(
-        "most health checks failed together; other members take over for a minute",
-      );
-      end.abort();
-      return true;
+    } catch (error) {
+      if (end.signal.aborted) return true;
+      // A member that cannot complete the handover must not unlist any instance either.
+      this.#hasResigned = true;
+      this.#warn("failed to hand over the health checks", error);
     }
-    return false;
+    if (!this.#hasResigned) return false;
+    this.#metrics.resignations.increment();
+    this.#host.log.warn(
+      "most health checks failed together; other members take over for up to a minute",
+    );
+    end.abort();
+    return true;
   }
 }

@@ -14,6 +14,16 @@ export interface ExpectedDifference {
 export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
   {
     releases: ["0.13.0"],
+    finding: /^test failed: a role without the secrets prefix .*are visible to readers/s,
+    wrongResult: "readers of a service could see the credentials of its checks",
+  },
+  {
+    releases: ["0.13.0"],
+    finding: /^test failed: catalog\/deregister responds with 200 for an ID/,
+    wrongResult: "a denied catalog/deregister returned 200",
+  },
+  {
+    releases: ["0.13.0"],
     finding:
       /^test failed: (a range is not deleted if a safeguard is in the body|a heartbeat takes a valid state from its body)/,
     wrongResult: "the plain API ignored parameters in a body, such as a heartbeat's state=down",

@@ -43,6 +43,25 @@ describe("kvorum agent", { concurrency: true }, () => {
     assert.deepEqual(await keys(""), []);
   });
 
+  test("holds back a flapping instance only while another host has a listed one", async (t) => {
+    const { start, file, etcd } = await startCatalogCluster(t);
+    const status = file("status", "2");
+    await etcd.put("services/web/n2", "10.0.0.8:80");
+    start("agent", "--config", file("agent.json", config([], [exitWith(status)])));
+    const key = "kvorum/catalog/services/web/n1/health";
+    const health = async () => JSON.parse((await etcd.get(key)) ?? "{}");
+    await until(async () => (await health()).checks?.[0].state === "critical");
+    // With this history, the next recovery is held for minutes.
+    const changesMs = Array(16).fill(Date.now());
+    const { lease } = (await etcd.entry(key))!;
+    await etcd.put(key, JSON.stringify({ ...(await health()), changesMs }), { lease: lease! });
+    writeFileSync(status, "0");
+    await until(async () => (await health()).checks[0].state === "passing");
+    assert.equal(await etcd.get(LISTING), null);
+    await etcd.delete("services/web/n2");
+    await until(async () => (await etcd.get(LISTING)) !== null);
+  });
+
   test("never runs a command from a key, and restores its definition", async (t) => {
     const { start, file, etcd } = await startCatalogCluster(t, { "enable-catalog": true });
     const status = file("status", "0");

@@ -23,6 +23,7 @@ import {
   parseCheck,
   parseDefinition,
   redact,
+  rejectWildcard,
 } from "@kvorum/catalog";
 import type * as yaml from "yaml";
 
@@ -123,6 +124,7 @@ function readNode(fields: Fields, host: HostDefaults): NodeConfig {
   fields.rejectUnknown();
   const { host: address, port } = checkAddress("address", given || host.address());
   if (port !== 0) throw invalid("address is that of the host, and must not have a port");
+  rejectWildcard("address", address);
   const services = entries.map(({ item, path }) => readService(item, path, { name, address }));
   const paths = services.map(({ service, id }) => `${service}/${id}`);
   const repeated = paths.find((path, at) => paths.indexOf(path) !== at);

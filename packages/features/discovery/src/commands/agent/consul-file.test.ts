@@ -108,7 +108,7 @@ test("an address may have a port, which applies unless the service has its own",
     ['address = "[fd00::1]:5432"', "[fd00::1]:5432", 0],
     ['address = "fd00::1" port = 80', "[fd00::1]:80", 0],
     ['address = "10.0.0.8:5432" port = 6432', "10.0.0.8:6432", 1],
-    ['address = "0.0.0.0:5432"', "0.0.0.0:5432", 1],
+    ['address = "0.0.0.0:5432"', "10.0.0.7:5432", 1],
   ] as const) {
     const warnings: string[] = [];
     const [service] = load("a.hcl", `service { name = "db" ${fields} }`, warnings).services;

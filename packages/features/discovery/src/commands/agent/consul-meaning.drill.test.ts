@@ -93,11 +93,16 @@ const UNSUPPORTED = [
   /at most 8 items|must be printable ASCII|"http".*A check method other than/,
 ];
 
-/** The manual's differences for addresses: a port is split off, and an unusable one skips the service. */
+/**
+ * The manual's differences for addresses: a port is split off, a wildcard becomes the node's address,
+ * and an unusable one skips the service.
+ */
 function withParsedAddresses<Meaning extends { services: unknown[][] }>(meaning: Meaning): Meaning {
   const services = meaning.services
     .filter((fields) => !fields.includes("a b", 2))
-    .map((fields) => fields.map((field) => (field === "db:80" ? "db" : field)));
+    .map((fields) =>
+      fields.map((field) => (field === "db:80" ? "db" : field === "0.0.0.0" ? HOST : field)),
+    );
   return { ...meaning, services };
 }
 

@@ -36,7 +36,7 @@ export const register = defineCatalogRun(
     const options = { checks: checksOf(flags), node: flags.string("node") };
     const deregisterAfterMs = Math.ceil(flags.durationMs("deregister-after"));
     const definition = parseDefinition({ ...instance, ...options, deregisterAfterMs });
-    const { etcd, layout, writer } = await openCatalog(session);
+    const { etcd, layout, writer } = await openCatalog(session, options.checks.length > 0);
     if (command.length === 0) {
       await writer.register(name, definition);
       session.print({ ...name, result: "registered" }, [`${service}/${name.id}: registered`]);

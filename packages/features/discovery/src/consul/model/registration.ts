@@ -4,6 +4,7 @@ import {
   type DefinitionInput,
   formatAddress,
   isObject,
+  isWildcard,
   MAX_WEIGHT,
   parseAddress,
 } from "@kvorum/catalog";
@@ -90,8 +91,7 @@ export function readServiceFields(
 
 export function parseHost(text: string, subject: "service" | "node"): string {
   const address = parseAddress(text);
-  if (address !== null && address.port === 0 && !/^(?:0\.0\.0\.0|::)$/.test(address.host))
-    return address.host;
+  if (address !== null && address.port === 0 && !isWildcard(address.host)) return address.host;
   throw httpError(
     400,
     `Invalid ${subject} address: expected a host name or an IP address without a port`,

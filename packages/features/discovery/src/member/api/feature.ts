@@ -7,7 +7,7 @@ import { writeRoutes } from "./write-routes.ts";
 export function catalogFeature(follower: CatalogFollower): ApiFeature {
   return {
     name: "catalog",
-    routes: [...readRoutes(follower), ...writeRoutes(follower.view.layout.prefix)],
+    routes: [...readRoutes(follower), ...writeRoutes(follower)],
     schemas,
     problems: Object.values(problems),
   };

@@ -123,4 +123,5 @@ export const problems = {
   NotFound: { code: "NotInCatalog", status: 404, title: "Not in the service catalog", advice: "The instance, check, drained node or data center does not exist." },
   NoChecker: { code: "NoChecker", status: 409, title: "No member runs these checks", advice: "Start a member with --enable-catalog. HTTP, TCP and gRPC checks also need --health-check-allow." },
   Conflict: { code: "CatalogConflict", status: 409, title: "Instance is being changed concurrently", advice: "Retry the request." },
+  Full: { code: "CatalogFull", status: 507, title: "The service catalog is full", advice: "Deregister instances, or give the members more memory." },
 } satisfies Record<string, ProblemType>;

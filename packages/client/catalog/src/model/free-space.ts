@@ -1,0 +1,15 @@
+/** The memory that a member has left for new instances. Only scopes close to their limit appear. */
+
+import { hash } from "./hash.ts";
+
+/** Bytes by `spaceKey()`, and under `TOTAL_SPACE` for all services together. */
+export type FreeSpace = Readonly<Record<string, number>>;
+
+export const TOTAL_SPACE = "total";
+
+/** A hash, because every client may read the checkers' records, but not every service's name. */
+export const spaceKey = (service: string): string => hash(service).toString(16);
+
+export function fitsInto(space: FreeSpace, service: string, bytes: number): boolean {
+  return [TOTAL_SPACE, spaceKey(service)].every((key) => bytes <= (space[key] ?? bytes));
+}

@@ -1,0 +1,35 @@
+/** The catalog writer of one HTTP request. */
+
+import { definitionKey } from "@kvorum/catalog";
+import type { Calls } from "@kvorum/feature-kit";
+import { clientOfCaller } from "@kvorum/feature-kit/local-client";
+import type { Etcd } from "@kvorum/library";
+import { type CatalogFollower, CatalogWriter } from "@kvorum/library/catalog";
+import { catchUp } from "./visible-catalog.ts";
+
+export class RequestWriter {
+  /** Acts as the request's caller. */
+  readonly etcd: Etcd;
+  readonly writer: CatalogWriter;
+  #system: Etcd | null = null;
+
+  constructor(calls: Calls, follower: CatalogFollower) {
+    const { view } = follower;
+    const system = () => (this.#system ??= clientOfCaller(calls.withIdentity("system")));
+    this.etcd = clientOfCaller(calls);
+    this.writer = new CatalogWriter(this.etcd, view.layout.prefix, {
+      system,
+      freeSpace: () => view.freeSpace(),
+      async hasOmitted(name) {
+        if (Object.keys(view.freeSpace()).length === 0) return false;
+        await catchUp(follower, calls, {});
+        return view.isIncomplete && view.revisionOfKey(definitionKey(name)) === 0;
+      },
+    });
+  }
+
+  [Symbol.dispose](): void {
+    this.etcd.close();
+    this.#system?.close();
+  }
+}
