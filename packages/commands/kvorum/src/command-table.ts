@@ -10,6 +10,7 @@ import { exportCommand, importCommand, lsCommand } from "@kvorum/key-files/comma
 import { kubernetesCommand } from "@kvorum/kubernetes/commands";
 import { topCommand } from "@kvorum/limits/commands";
 import { recoverCommand, repairCommand } from "@kvorum/repair/commands";
+import { schemaCommand } from "@kvorum/schemas/commands";
 import { certCommand, initCommand } from "@kvorum/setup/commands";
 
 const sections: Record<string, readonly Command[]> = {
@@ -19,6 +20,7 @@ const sections: Record<string, readonly Command[]> = {
     importCommand,
     historyCommand,
     revertCommand,
+    schemaCommand,
     usageCommand,
     kubernetesCommand,
     launched("etcdctl", "Sends requests to a cluster"),

@@ -11,6 +11,7 @@ import { join } from "@kvorum/join";
 import { limits } from "@kvorum/limits";
 import { plainApi } from "@kvorum/plain-api";
 import { pprof } from "@kvorum/pprof";
+import { schemas } from "@kvorum/schemas";
 import type { Extension } from "@kvorum/server-core/extension";
 import { space } from "@kvorum/space";
 import { tracing } from "@kvorum/tracing";
@@ -20,6 +21,7 @@ export const extensions: readonly Extension[] = [
   tracing,
   audit,
   limits,
+  schemas,
   pprof,
   history,
   plainApi,

@@ -2,7 +2,14 @@
 
 import { bytesToText, textToBytes } from "@kvorum/base";
 import { type Client, ClientError, kv } from "@kvorum/client";
-import { badArguments, CommandError, ExitCode, type FlagSet, type Run } from "@kvorum/command-kit";
+import {
+  badArguments,
+  CommandError,
+  count,
+  ExitCode,
+  type FlagSet,
+  type Run,
+} from "@kvorum/command-kit";
 import { ofPrefix, toRequest } from "@kvorum/feature-kit";
 import {
   commandLine,
@@ -27,9 +34,11 @@ import { namingPermission, namingPrefix } from "../denied.ts";
 import { conflictsOf, pairsAt, type Value } from "./compare.ts";
 import { PruneGuard } from "./prune-guard.ts";
 import { readSource, type Source } from "./source.ts";
+import { ValueGuard } from "./value-guard.ts";
 
 /** A plan shows at most this many lines of one value. */
 const VALUE_LINES = 40;
+const LISTED_PROBLEMS = 128;
 
 export const run: Run = (call) => {
   const { args, flags, terminal } = call;
@@ -138,7 +147,8 @@ async function planAndApply(session: Session, source: Source, connection: readon
   const pruned = flags.bool("prune") ? flags.string("prefix") : null;
   if (source.isEmptyPipe && !flags.bool("check"))
     await rejectOverwrite(source, pairsAt(client, source, null, planRevision));
-  const pairs = pairsAt(client, source, pruned, planRevision);
+  const values = new ValueGuard(source.isFromJsonFile);
+  const pairs = values.observe(pairsAt(client, source, pruned, planRevision));
   const guard = pruned === null ? null : new PruneGuard(pruned);
   const plan = await readPlan(session, guard?.observe(pairs) ?? pairs, {
     command: "import",
@@ -154,8 +164,17 @@ async function planAndApply(session: Session, source: Source, connection: readon
       "The source has jobs of a queue, which may have finished. To add them again, import it without --prune.",
     );
   const matches = plan.groups.length === 0;
+  const problems = await values.problems(client, plan);
+  for (const problem of problems.slice(0, LISTED_PROBLEMS)) session.note(`Invalid: ${problem}`);
+  if (problems.length > 0 && !flags.bool("check")) {
+    session.print({ ...plan.json, problems }, []);
+    throw new CommandError(
+      ExitCode.Error,
+      `${count(problems.length, "value")} cannot be imported, so nothing was written`,
+    );
+  }
   if (flags.bool("check")) {
-    session.print({ ...plan.json, matches }, [
+    session.print({ ...plan.json, matches, ...(problems.length > 0 && { problems }) }, [
       `The cluster ${matches ? "matches" : "differs from"} the source.`,
     ]);
     return matches ? ExitCode.Success : DIFFERS_EXIT_CODE;

@@ -1,7 +1,7 @@
-/** Finds the members that do not enforce the records that a command has stored. */
+/** Finds out whether the records that a command has stored protect the cluster. */
 
 import { GrpcStatus } from "@kvorum/base";
-import { type Client, ClientError, pause } from "@kvorum/client";
+import { auth, type Client, ClientError, pause } from "@kvorum/client";
 import { adminMethod } from "../calls/admin-call.ts";
 import { enforcementCall, type MemberEnforcement } from "../records/enforcement.ts";
 import type { RecordKind } from "../records/records.ts";
@@ -32,6 +32,15 @@ export async function nonEnforcingMembers(
     await pause(POLL_MS, session.signal);
     session.signal.throwIfAborted();
   }
+}
+
+export async function noteOpenRecords(
+  session: Session,
+  client: Client,
+  kind: RecordKind,
+): Promise<void> {
+  if ((await client.unary(auth.status, {})).enabled) return;
+  session.note(`Authentication is disabled, so any client can change or remove the ${kind}.`);
 }
 
 async function readEnforcement(client: Client, kind: RecordKind): Promise<MemberEnforcement[]> {

@@ -3,8 +3,9 @@
 export { adminMethod } from "../calls/admin-call.ts";
 export { canonicalTime, parsePastTime } from "../parse-time.ts";
 export { addRecord, RECORD_ROLES, readRecords, removeRecord } from "../records/records.ts";
+export { schemaViolations } from "../records/schema-check.ts";
 export { offerOrApply } from "./apply-plan.ts";
-export { nonEnforcingMembers } from "./await-enforcement.ts";
+export { nonEnforcingMembers, noteOpenRecords } from "./await-enforcement.ts";
 export { commandLine, connectionWords, suggest } from "./command-line.ts";
 export { diffLines } from "./line-diff.ts";
 export { type Block, jsonText, printable } from "./output.ts";

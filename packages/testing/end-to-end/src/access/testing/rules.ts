@@ -47,6 +47,8 @@ const ROUTES: Readonly<Record<Rule, readonly string[]>> = {
   ],
   user: [
     "GET /example/stats",
+    ...grpc("Schemas", "Check"),
+    "POST /api/v1/schemas/check",
     ...http("/api/v1/", "GET me", "GET cluster", "GET stats", "GET stats/history", "GET lock-queues", "GET maintenance"),
     ...http("/api/v1/", "POST leases", "GET,DELETE leases/{id}", "POST leases/{id}/renew"),
     ...http("/api/v1/", "GET services", "GET services/{service}", "GET nodes", "GET prometheus/targets"),
@@ -59,6 +61,7 @@ const ROUTES: Readonly<Record<Rule, readonly string[]>> = {
     ...grpc("Election", "Campaign Proclaim Leader Resign Observe"),
     ...grpc("Diagnosis", "Usage"),
     ...grpc("Limits", "Callers"),
+    ...grpc("Enforcement", "schemas"),
     ...grpc("History", "Times"),
     ...grpc("Backup", "Status List Now"),
     ...http("/v2/", "GET keys/private", "PUT keys/other", "GET members", "DELETE members/7", "GET machines"),

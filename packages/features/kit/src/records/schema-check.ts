@@ -1,0 +1,39 @@
+/** Asks a member which values would violate a schema. The `schemas` feature serves the call. */
+
+import { GrpcStatus } from "@kvorum/base";
+import { type Client, ClientError } from "@kvorum/client";
+import { adminMethod } from "../calls/admin-call.ts";
+
+export const SCHEMA_CHECK_CALL = "/kvorum.Schemas/Check";
+
+export interface SchemaCheckResult {
+  readonly hasSchemas: boolean;
+  readonly violations: readonly string[];
+}
+
+type Entry = { readonly key: Uint8Array; readonly value: Uint8Array };
+
+const method = adminMethod<SchemaCheckResult>(SCHEMA_CHECK_CALL, "read");
+
+/** @param batches - each must fit into one request. */
+export async function schemaViolations(
+  client: Client,
+  batches: readonly (readonly Entry[])[],
+): Promise<string[]> {
+  const check = (batch: readonly Entry[]) =>
+    client.unary(method, {
+      entries: batch.map(({ key, value }) => ({
+        keyBase64: key.toBase64(),
+        valueBase64: value.toBase64(),
+      })),
+    });
+  const violations: string[] = [];
+  try {
+    if (batches.length === 0 || !(await check([])).hasSchemas) return [];
+    for (const batch of batches) violations.push(...(await check(batch)).violations);
+  } catch (error) {
+    // Go etcd and the gRPC proxy lack the method.
+    if (!(error instanceof ClientError && error.status === GrpcStatus.Unimplemented)) throw error;
+  }
+  return violations;
+}

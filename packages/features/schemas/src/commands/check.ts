@@ -1,0 +1,27 @@
+/** `kvorum schema check` */
+
+import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
+import { defineRun, readRecords } from "@kvorum/feature-kit/command";
+import { currentRules, type Rule } from "../rule.ts";
+import { ruleOfArguments } from "./schema-file.ts";
+import { checkStored, findingsText } from "./stored-values.ts";
+
+export const run = defineRun(
+  async (session) => {
+    const [scope = "", path] = session.args;
+    if (path === undefined && session.flags.isChanged("values"))
+      throw badArguments("--values needs a file");
+    const given = path === undefined ? null : [ruleOfArguments(session)];
+    const { client } = await session.etcd();
+    const rules: Rule[] = given ?? currentRules(await readRecords(client, "schemas"));
+    if (
+      scope !== "" &&
+      !rules.some(({ prefix }) => prefix.startsWith(scope) || scope.startsWith(prefix))
+    )
+      throw new CommandError(ExitCode.Error, `no schema applies under ${scope}`);
+    const findings = await checkStored(session, client, rules, scope);
+    session.print(findings, findingsText(findings));
+    return findings.violations.length === 0 ? ExitCode.Success : ExitCode.Error;
+  },
+  { positionals: [0, 2] },
+);
