@@ -84,6 +84,11 @@ export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
       "after a failed release, a lock stayed held for as long as the caller's lease lived",
   },
   {
+    releases: ["0.13.0"],
+    finding: /^test failed: a blocking query that started without a token.*2 !== 3/s,
+    wrongResult: "a change of permissions did not wake a blocking query before the next write",
+  },
+  {
     releases: ["0.3.0"],
     finding: /^lost: kvorum top --once: column/,
     wrongResult: "kvorum top did not show which caller was delayed, or by which limit",

@@ -196,7 +196,7 @@ export class SimulatedMember {
       timers: this.#log.time,
       stopping: this.#stop.signal,
       onApplied: (listener: () => void) => this.#listeners.add(listener),
-      run: (_name: string, task: () => Promise<void>) => queueMicrotask(task),
+      run: (_name: string, task: () => Promise<void>) => queueMicrotask(() => void task()),
       runSliced: async (job: Iterator<unknown>) => {
         for (;;) {
           if (this.#random.chance(1, 3)) await this.#delay();
