@@ -22,6 +22,7 @@ const feature = (...more) => ({
   imports: [...wholeCore, ...clients, "features/kit", COMMAND_KIT, ...more],
 });
 const features = {
+  "features/access": feature("client/catalog"),
   "features/audit": feature(),
   "features/backup": feature("tooling/offline", "tooling/archive"),
   "features/console": {

@@ -14,6 +14,7 @@ export * from "./model/free-space.ts";
 export * from "./model/keys.ts";
 export * from "./model/limits.ts";
 export * from "./model/listing.ts";
+export * from "./model/permissions.ts";
 export * from "./model/records.ts";
 export * from "./model/saved-drain.ts";
 export * from "./model/secrets.ts";

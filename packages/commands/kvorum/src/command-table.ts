@@ -1,5 +1,6 @@
 /** The subcommands of `kvorum`. Each `command.ts` is loaded at startup and imports no implementation. */
 
+import { accessCommand } from "@kvorum/access/commands";
 import { backupCommand, rejoinCommand } from "@kvorum/backup/commands";
 import { badArguments, type Command } from "@kvorum/command-kit";
 import { agentCommand, nodeCommand, serviceCommand } from "@kvorum/discovery/commands";
@@ -36,6 +37,7 @@ const sections: Record<string, readonly Command[]> = {
     initCommand,
     launched("etcd", "Runs a member"),
     certCommand,
+    accessCommand,
     { ...memberCommand, subcommands: [...memberCommand.subcommands!, rejoinCommand] },
     doctorCommand,
     topCommand,

@@ -1,5 +1,6 @@
 import { bool, type Command, int, text } from "@kvorum/command-kit";
-import { CHOICES, DIFFERS_EXIT_CODE, MAX_DEPTH } from "./constants.ts";
+import { DIFFERS_EXIT_CODE } from "@kvorum/feature-kit/command-flags";
+import { CHOICES, MAX_DEPTH } from "./constants.ts";
 
 export const lsCommand: Command = {
   name: "ls",

@@ -1,5 +1,6 @@
 /** The extensions that ship with Kvorum, in the order in which they start. */
 
+import { access } from "@kvorum/access";
 import { audit } from "@kvorum/audit";
 import { backup } from "@kvorum/backup";
 import { webConsole } from "@kvorum/console";
@@ -22,6 +23,7 @@ export const extensions: readonly Extension[] = [
   audit,
   limits,
   schemas,
+  access,
   pprof,
   history,
   plainApi,

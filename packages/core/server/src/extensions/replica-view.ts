@@ -183,6 +183,11 @@ export class ReplicaView {
   get authRevision(): number {
     return this.#member.store.auth.revision;
   }
+  /** The users that can log in only with a certificate. */
+  usersWithoutPassword(): string[] {
+    const { auth } = this.#member.store;
+    return auth.userNames().filter((name) => auth.user(name)!.options?.noPassword === true);
+  }
   /** The stored record of a role, which must not be modified. */
   role(name: string): authpb.Role | undefined {
     return this.#member.store.auth.role(name);

@@ -28,8 +28,9 @@ import {
   skipOf,
   writeBytes,
 } from "@kvorum/feature-kit/command";
+import { DIFFERS_EXIT_CODE } from "@kvorum/feature-kit/command-flags";
 import { toBytes } from "@kvorum/key-formats/bytes";
-import { CHOICES, DIFFERS_EXIT_CODE } from "../constants.ts";
+import { CHOICES } from "../constants.ts";
 import { namingPermission, namingPrefix } from "../denied.ts";
 import { conflictsOf, pairsAt, type Value } from "./compare.ts";
 import { PruneGuard } from "./prune-guard.ts";

@@ -14,3 +14,6 @@ export const globalFlags: readonly FlagSpec[] = etcdctlFlags
       ? { ...flag, usage: `set the output format (${FORMATS.join(", ")})`, choices: FORMATS }
       : flag,
   );
+
+/** The exit code of `--check` if the cluster differs from a file. No error uses it. */
+export const DIFFERS_EXIT_CODE = 7;

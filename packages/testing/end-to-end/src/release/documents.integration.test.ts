@@ -144,6 +144,7 @@ for (const [page, expected] of [
     /\nWrote 1 key.*update app\/config\/mode\n.*\nPlan.*status 7\n$/s,
   ],
   ["docs/operate/maintenance.md", /^OK\ncompacted revision 2\nFinished defragmenting/],
+  ["docs/operate/access-file.md", /Applied \d+ changes.*The cluster matches the file/s],
   ["docs/operate/schemas.md", /Set the schema.*Checked 1 value, and found 0.*Deleted the schema/s],
   ["docs/operate/monitoring.md", /etcd_server_has_leader 1\nok\n$/],
 ] as const) {

@@ -2,21 +2,17 @@
 
 import {
   CatalogError,
-  CHECKERS_PREFIX,
   checkName,
   checkNodeName,
   type HealthState,
   type InstanceName,
   importKey,
   importLockName,
-  NODES_PREFIX,
-  nodeKey,
   remotePrefix,
-  secretsPrefix,
-  servicePrefix,
+  servicePermissions,
 } from "@kvorum/catalog";
 import type { Session } from "@kvorum/feature-kit/command";
-import type { Access, Key, KeyRange } from "@kvorum/library";
+import type { Key, KeyRange } from "@kvorum/library";
 import { type Catalog, defineCatalogRun, openCatalog } from "../catalog-session.ts";
 
 /** @param action - returns a description of the result, such as "drained". */
@@ -60,15 +56,13 @@ export const grant = defineCatalogRun(
     checkName("the service name", service);
     const nodes = session.flags.list("node").map((node) => checkNodeName("the node name", node));
     const { etcd, layout } = await openCatalog(session);
-    const access: Access = session.flags.bool("read-only") ? "read" : "read and write";
-    const permissions = [
-      { access, prefix: `${layout.prefix}${service}/` },
-      { access, prefix: servicePrefix(service) },
-      ...(access === "read" ? [] : [{ access, prefix: secretsPrefix(service) }]),
-      { access: "read", prefix: CHECKERS_PREFIX },
-      { access: "read", prefix: NODES_PREFIX },
-      ...nodes.map((node) => ({ access: "read and write" as const, key: nodeKey(node) })),
-    ] as const;
+    const isReadOnly = session.flags.bool("read-only");
+    const permissions = servicePermissions({
+      service,
+      listingPrefix: layout.prefix,
+      isReadOnly,
+      nodes,
+    });
     const rows: string[][] = [];
     for (const one of permissions) {
       const selection: Key | KeyRange = "key" in one ? one.key : { prefix: one.prefix };

@@ -61,6 +61,7 @@ const ROUTES: Readonly<Record<Rule, readonly string[]>> = {
     ...grpc("Election", "Campaign Proclaim Leader Resign Observe"),
     ...grpc("Diagnosis", "Usage"),
     ...grpc("Limits", "Callers"),
+    ...grpc("Access", "CertificateUsers"),
     ...grpc("Enforcement", "schemas"),
     ...grpc("History", "Times"),
     ...grpc("Backup", "Status List Now"),

@@ -1,0 +1,30 @@
+import { bool, type Command } from "@kvorum/command-kit";
+import { DIFFERS_EXIT_CODE } from "@kvorum/feature-kit/command-flags";
+
+export const accessCommand: Command = {
+  name: "access",
+  summary: "Keeps users, roles and permissions in a file",
+  notes: "Needs the root role.",
+  subcommands: [
+    {
+      name: "export",
+      summary: "Prints the users and roles as YAML or JSON, without passwords",
+      load: async () => (await import("./export.ts")).run,
+    },
+    {
+      name: "import",
+      positionals: "<file>",
+      summary: "Gives the users and roles of a file exactly the access that it lists",
+      notes: "Prints a plan, and changes nothing unless --apply is given.",
+      flags: [
+        bool("prune", "also delete the users and roles that the file lacks, except root"),
+        bool(
+          "check",
+          `exit with 0 if the cluster matches the file, and with ${DIFFERS_EXIT_CODE} if it differs`,
+        ),
+        bool("apply", "carry out the plan"),
+      ],
+      load: async () => (await import("./import.ts")).run,
+    },
+  ],
+};

@@ -1,0 +1,179 @@
+/** Parses an access file strictly, because an ignored field would change who has access. */
+
+import { compareBytes, EMPTY_BYTES, quoteText, utf8ToBytes } from "@kvorum/base";
+import { checkName, checkNodeName } from "@kvorum/catalog";
+import { type KeyAndRangeEnd, ofPrefix, RECORD_ROLES, toRequest } from "@kvorum/feature-kit";
+import { parseDocument } from "yaml";
+import {
+  ACCESS_NAMES,
+  type AccessState,
+  type Permission,
+  permissionsOf,
+  permissionsOfService,
+  ROOT,
+  type User,
+} from "./model.ts";
+
+const BYTES_FIELDS = ["key", "prefix", "from", "to"];
+const LOGIN_FIELDS = ["certificate", "passwordFile", "passwordEnv"];
+
+/**
+ * @param publishedPrefix - the cluster's `--catalog-prefix`, for a file that names none.
+ * @throws Error that names the invalid field.
+ */
+export function parseAccessFile(text: string, publishedPrefix: string): AccessState {
+  const document = parseDocument(text, { stringKeys: true, merge: true, logLevel: "error" });
+  const [error] = [...document.errors, ...document.warnings];
+  // The rest of the message quotes the line, which may hold a misplaced password.
+  if (error) throw new Error(error.message.split(":\n")[0]);
+  const file = new Field(document.toJS({ mapAsMap: true, maxAliasCount: 10_000 }), "");
+  file.allow(["catalogPrefix", "roles", "users"]);
+  const listingPrefix = file.has("catalogPrefix")
+    ? file.get("catalogPrefix").text()
+    : publishedPrefix;
+  const roles = file
+    .get("roles")
+    .entries()
+    .map(([name, role]) => {
+      if (name === ROOT || Object.values(RECORD_ROLES).includes(name))
+        throw role.error("is a built-in role, which the file cannot define");
+      role.allow(["permissions", "services"]);
+      const all = [
+        ...role.get("permissions").items().map(parsePermission),
+        ...role
+          .get("services")
+          .items()
+          .flatMap((one) => parseService(one, listingPrefix)),
+      ];
+      return [name, permissionsOf(all)] as const;
+    });
+  const users = file
+    .get("users")
+    .entries()
+    .map(([name, user]) => [name, parseUser(user)] as const);
+  return { roles: new Map(roles), users: new Map(users) };
+}
+
+function parsePermission(field: Field): Permission {
+  field.allow(["access", ...BYTES_FIELDS.flatMap((name) => [name, `${name}Base64`])]);
+  const access = ACCESS_NAMES.find((name) => name === field.get("access").value);
+  if (access === undefined) throw field.get("access").error("must be read, write or readwrite");
+  return { access, ...parseRange(field) };
+}
+
+function parseRange(field: Field): KeyAndRangeEnd {
+  const [key, prefix, from, to] = BYTES_FIELDS.map((name) => field.bytes(name));
+  if ([key, prefix, from].filter(Boolean).length !== 1 || (to && !from))
+    throw field.error("needs one of key, prefix, or from with an optional to");
+  if (prefix) return toRequest(ofPrefix(prefix));
+  if (key?.length === 0) throw field.error("has an empty key");
+  if (to && compareBytes(from!, to) >= 0) throw field.error("has a to that is not after its from");
+  return key ? { key, rangeEnd: EMPTY_BYTES } : { key: from!, rangeEnd: to ?? Uint8Array.of(0) };
+}
+
+function parseService(field: Field, listingPrefix: string): Permission[] {
+  field.allow(["name", "readOnly", "nodes"]);
+  const service = field.get("name").text();
+  checkName(`${field.path}.name`, service);
+  const nodes = field
+    .get("nodes")
+    .items()
+    .map((node) => checkNodeName(node.path, node.text()));
+  return permissionsOfService({
+    service,
+    listingPrefix,
+    isReadOnly: field.flag("readOnly"),
+    nodes,
+  });
+}
+
+function parseUser(field: Field): User {
+  if (field.has("password"))
+    throw field.error("must not hold a password; use passwordFile or passwordEnv");
+  field.allow(["roles", ...LOGIN_FIELDS]);
+  const [passwordFile, passwordEnv] = ["passwordFile", "passwordEnv"].map((name) =>
+    field.has(name) ? field.get(name).text() : undefined,
+  );
+  const logins = [field.flag("certificate") || undefined, passwordFile, passwordEnv];
+  const given = logins.filter((one) => one !== undefined);
+  if (given.length > 1) throw field.error(`can have only one of ${LOGIN_FIELDS.join(", ")}`);
+  const login = given.length === 0 ? undefined : given[0] === true ? "certificate" : "password";
+  const roles = new Set(
+    field
+      .get("roles")
+      .items()
+      .map((role) => role.text()),
+  );
+  return { roles: [...roles], login, passwordFile, passwordEnv };
+}
+
+/** A YAML value and its position. An absent or empty value is an empty mapping or list. */
+class Field {
+  readonly value: unknown;
+  readonly path: string;
+
+  constructor(value: unknown, path: string) {
+    this.value = value;
+    this.path = path;
+  }
+
+  get #map(): ReadonlyMap<string, unknown> {
+    const map = this.value ?? new Map();
+    if (!(map instanceof Map)) throw this.error("must be a mapping");
+    return map;
+  }
+
+  has(name: string): boolean {
+    return this.#map.has(name);
+  }
+
+  get(name: string): Field {
+    return new Field(this.#map.get(name), this.path === "" ? name : `${this.path}.${name}`);
+  }
+
+  allow(names: readonly string[]): void {
+    const unknown = this.#map.keys().find((name) => !names.includes(name));
+    if (unknown === undefined) return;
+    const expected = names.filter((name) => !name.endsWith("Base64")).join(", ");
+    throw this.error(`has an unknown field ${quoteText(unknown)}; expected: ${expected}`);
+  }
+
+  entries(): [string, Field][] {
+    if (this.has("")) throw this.error("has an empty name");
+    return [...this.#map.keys()].map((name) => [name, this.get(name)]);
+  }
+
+  items(): Field[] {
+    const list = this.value ?? [];
+    if (!Array.isArray(list)) throw this.error("must be a list");
+    return list.map((item, index) => new Field(item, `${this.path}[${index}]`));
+  }
+
+  text(): string {
+    if (typeof this.value === "string" && this.value.isWellFormed()) return this.value;
+    throw this.error(this.value == null ? "is missing" : "must be a string; put it in quotes");
+  }
+
+  flag(name: string): boolean {
+    const { value } = this.get(name);
+    if (value !== undefined && typeof value !== "boolean")
+      throw this.get(name).error("must be true or false");
+    return value === true;
+  }
+
+  bytes(name: string): Uint8Array | undefined {
+    const binary = `${name}Base64`;
+    if (!this.has(binary)) return this.has(name) ? utf8ToBytes(this.get(name).text()) : undefined;
+    if (this.has(name)) throw this.error(`has both ${name} and ${binary}`);
+    const text = this.get(binary).text();
+    try {
+      return Uint8Array.fromBase64(text);
+    } catch {
+      throw this.get(binary).error("must be base64");
+    }
+  }
+
+  error(complaint: string): Error {
+    return new Error(`${this.path || "the file"} ${complaint}`);
+  }
+}
