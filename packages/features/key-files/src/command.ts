@@ -40,7 +40,10 @@ export const importCommand: Command = {
     text("prefix", "put this before each key; for a Consul export, the default is consul/"),
     text("strip-prefix", "remove this from the start of each key, before --prefix is added"),
     text("as-key", "store the whole file, byte for byte, under this key"),
-    bool("flatten", "read nested YAML or JSON as keys such as db/hosts/0"),
+    bool(
+      "flatten",
+      "read nested YAML or JSON as keys such as db/hosts/0; in a directory, below each file's path",
+    ),
     int("document", "read only this document of a YAML or .properties file, counted from 1"),
     bool("prune", "also delete the keys under --prefix that the source lacks; skips queues"),
     {
