@@ -7,6 +7,7 @@ import { Cluster } from "./cluster.ts";
 import { textCodec } from "./codecs.ts";
 import { normalizeOptions } from "./constructor-options.ts";
 import { createClient } from "./create-client.ts";
+import { environmentOptions } from "./environment-options.ts";
 import { KeySpace } from "./keys.ts";
 import { Maintenance } from "./maintenance.ts";
 import type { EtcdOptions } from "./options.ts";
@@ -46,6 +47,18 @@ export class Etcd extends Store<string> {
     const shared: Shared = { client, ports };
     super(shared, new KeySpace().below(all.namespace ?? ""), textCodec);
     this.#client = client;
+  }
+
+  /**
+   * Creates a client from etcdctl's environment variables, such as `ETCDCTL_ENDPOINTS`, `ETCDCTL_CACERT`, `ETCDCTL_CERT`,
+   * `ETCDCTL_KEY` and `ETCDCTL_USER`. Each new connection uses the current contents of the certificate files.
+   *
+   * @param options - take precedence over the variables.
+   * @throws Error if a variable is invalid, or if a file cannot be read.
+   */
+  static fromEnv(options: EtcdOptions = {}): Etcd {
+    checkArgument("Etcd.fromEnv()", "options", options, must.object);
+    return new Etcd(environmentOptions(process.env, options));
   }
 
   /**

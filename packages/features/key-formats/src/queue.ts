@@ -1,8 +1,11 @@
 /** Recognizes the keys of the library's `Queue`. Its `queue-storage.ts` defines the layout. */
 
-/** An item's ID consists of a priority, a revision and a UUID. */
-const ITEM_KEY =
-  /\/(?:items|claims|attempts|dead|dead-attempts)\/\d{5}-\d{16}-[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
+import { fromBytes } from "./bytes.ts";
+
+/** An item's ID consists of a priority, a revision, a UUID, and the ID that its producer has chosen, if any. */
+const ID = /\d{5}-\d{16}-[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/.source;
+const ITEM_KEY = RegExp(`/(?:items|claims|attempts|dead|dead-attempts)/${ID}(?:~|$)`);
+const INDEX_VALUE = RegExp(`^${ID}~`);
 
 /**
  * @param values - the key's value in each of the compared states, if it exists there. The name of a
@@ -12,5 +15,8 @@ export function isQueueKey(
   key: string,
   ...values: (string | Uint8Array | null | undefined)[]
 ): boolean {
+  const isIndexValue = (one: (typeof values)[number]) =>
+    one != null && INDEX_VALUE.test(typeof one === "string" ? one : fromBytes(one));
+  if (key.includes("/ids/") && values.some(isIndexValue)) return true;
   return ITEM_KEY.test(key) || (key.endsWith("/fence") && values.every((one) => !one?.length));
 }

@@ -17,7 +17,7 @@ import {
   NODE_CHECKS,
   splitSecrets,
 } from "@kvorum/catalog";
-import { pause } from "@kvorum/client";
+import { ClientError, pause } from "@kvorum/client";
 import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";
 import { readCheckers } from "./lenient-reads.ts";
@@ -117,4 +117,22 @@ export function catalogFull({ service, id }: InstanceName): CatalogError {
     "Full",
     `${service}/${id} exceeds the catalog's memory limit; deregister instances, or give the members more memory`,
   );
+}
+
+const GRANT = "kvorum service grant";
+
+/** Returns a handler that rethrows its error, and adds the cure to a denial. */
+export function namingGrant(service: string): (error: unknown) => never {
+  return (error) => {
+    if (
+      error instanceof ClientError &&
+      error.code === "PermissionDenied" &&
+      !error.message.includes(GRANT)
+    ) {
+      const { message } = error;
+      error.message = `${message}; to permit the registration, run "${GRANT} ROLE ${service}"`;
+      error.stack = String(error.stack).replace(message, () => error.message);
+    }
+    throw error;
+  };
 }

@@ -98,7 +98,7 @@ export class FencedWriter {
 }
 
 /** Resolves with null if the caller lacks a permission for the request. */
-async function unlessDenied<Result>(request: Promise<Result>): Promise<Result | null> {
+export async function unlessDenied<Result>(request: Promise<Result>): Promise<Result | null> {
   try {
     return await request;
   } catch (error) {

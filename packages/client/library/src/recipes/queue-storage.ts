@@ -7,6 +7,7 @@
  *   server's clock.
  * - `attempts/<id>`: an AttemptRecord, created by the first claim.
  * - `dead/<id>` and `dead-attempts/<id>`: the value and record of a dead letter.
+ * - `ids/<chosen ID>`: the ID of the item whose producer chose that ID; see queue-ids.ts.
  * - `fence`: exists once a call has had an unknown outcome; see queue-fence.ts.
  *
  * `kvorum import --prune` and `revert` recognize this layout; see `queue.ts` in key-formats.
@@ -26,7 +27,8 @@ import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";
 import type { Condition, Operation } from "../transaction.ts";
 import { CompactedError, needsReload, WatchRefusedError } from "../watch.ts";
-import { type Fence, FencedWriter } from "./queue-fence.ts";
+import { type Fence, FencedWriter, unlessDenied } from "./queue-fence.ts";
+import { chosenIdOf, indexKey, releasingId } from "./queue-ids.ts";
 import { Settlement } from "./queue-settlement.ts";
 import { withinTime } from "./within-time.ts";
 
@@ -106,11 +108,32 @@ export class QueueStorage {
   ): Promise<void> {
     const { id, value, revision } = item;
     const key = `items/${id}`;
-    const operations: Operation<Uint8Array>[] = [{ put: key, value }];
-    if (delaySeconds > 0) operations.push(await this.#delay(id, delaySeconds, call));
+    const puts: Operation<Uint8Array>[] = [{ put: key, value }];
+    if (delaySeconds > 0) puts.push(await this.#delay(id, delaySeconds, call));
+    const operations = await this.#unlessIdIsTaken(id, puts, call);
     const recover = async (fence: Fence | null, options: CallOptions) =>
       (await this.#wasPut(key, revision, fence, options)) || null;
     await this.#fenced.writeOnce({ revision, operations, resultOf: () => true, recover }, call);
+  }
+
+  /** If the conditions fail, an item with the chosen ID has existed at some time during the call. */
+  async #unlessIdIsTaken(
+    id: string,
+    puts: readonly Operation<Uint8Array>[],
+    call: CallOptions,
+  ): Promise<readonly Operation<Uint8Array>[]> {
+    const chosen = chosenIdOf(id);
+    if (chosen === null) return puts;
+    const key = indexKey(chosen);
+    const index = await this.#keys.entry(key, call);
+    // The index can outlive its item, because workers of 0.13.0 do not delete it.
+    const indexed =
+      index === null ? [] : ["items", "dead"].map((kind) => `${kind}/${keyText(index.valueBytes)}`);
+    const isFree = [
+      { key, revision: index?.revision ?? 0 },
+      ...indexed.map((one) => ({ key: one, exists: false })),
+    ];
+    return [{ transaction: { if: isFree, do: [...puts, { put: key, value: utf8ToBytes(id) }] } }];
   }
 
   /** Returns whether `key` exists, or was written between `revision` and the fence. */
@@ -241,7 +264,12 @@ export class QueueStorage {
       const { result, ambiguous } = await this.#keys.transact(
         {
           if: this.held(claim),
-          do: [{ delete: `claims/${id}` }, { delete: `items/${id}` }, { delete: `attempts/${id}` }],
+          do: [
+            { delete: `claims/${id}` },
+            { delete: `items/${id}` },
+            { delete: `attempts/${id}` },
+            ...releasingId(id),
+          ],
           else: [{ get: `items/${id}` }],
         },
         call,
@@ -295,13 +323,20 @@ export class QueueStorage {
    * Deletes a dead letter. If `requeue` is true, the item is put back into the queue. Returns false
    * if there is no dead letter with this ID.
    */
-  async removeDeadLetter(id: string, requeue: boolean, call: CallOptions): Promise<boolean> {
-    const dead = await this.#keys.entry(`dead/${id}`, call);
+  async removeDeadLetter(name: string, requeue: boolean, call: CallOptions): Promise<boolean> {
+    let id = name;
+    let dead = await this.#keys.entry(`dead/${id}`, call);
+    if (dead === null) {
+      const index = await unlessDenied(this.#keys.entry(indexKey(name), call));
+      if (index === null) return false;
+      id = keyText(index.valueBytes) ?? "";
+      dead = await this.#keys.entry(`dead/${id}`, call);
+    }
     if (dead === null) return false;
     const operations = [
       { delete: `dead/${id}` },
       { delete: `dead-attempts/${id}` },
-      ...(requeue ? [{ put: `items/${id}`, value: dead.valueBytes }] : []),
+      ...(requeue ? [{ put: `items/${id}`, value: dead.valueBytes }] : releasingId(id)),
     ];
     return await this.#run([{ key: `dead/${id}`, revision: dead.revision }], operations, call);
   }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { CallFailure } from "@kvorum/client";
 import { rejection, SmallEtcd } from "../testing/small-etcd.ts";
 import { ServiceRegistry } from "./service-registry.ts";
 
@@ -160,4 +161,19 @@ test("a namespaced registration fails if it relies on the members, and names the
   const readPrefixes = ["orders/services/"];
   await store.put("kvorum/catalog/checkers/1", JSON.stringify({ ...CHECKER, readPrefixes }));
   await register({ checks: [] });
+});
+
+test("a denied registration names the command that permits it", async () => {
+  const etcd = new SmallEtcd();
+  const registry = new ServiceRegistry(etcd.connect().store);
+  etcd.onCall = (method) => {
+    if (method !== "Put" && method !== "Txn") return;
+    throw new CallFailure({ status: 7, message: "etcdserver: permission denied", isSent: true });
+  };
+  for (const options of [{}, { checks: [] }]) {
+    await assert.rejects(registry.register("web", { address: "a:1" }, options), {
+      code: "PermissionDenied",
+      message: /denied; to permit the registration, run "kvorum service grant ROLE web"$/,
+    });
+  }
 });
