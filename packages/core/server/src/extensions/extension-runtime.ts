@@ -68,7 +68,7 @@ export interface ExtensionRuntimeOptions {
   readonly failures: Labelled<Counter>;
   readonly stopped: Labelled<Gauge>;
   readonly httpRoutes: RouteTable;
-  readonly tls: ExtensionListenerOptions["tls"] & Pick<MemberTls, "expiries">;
+  readonly tls: ExtensionListenerOptions["tls"] & Pick<MemberTls, "expiries" | "extensionRules">;
   /** The connection limit of each listener. */
   readonly maxConnections: number;
 }
@@ -276,6 +276,8 @@ export class ExtensionRuntime {
         onAttach(({ store }) => store.observeSizes(guardSizeObserver(observer, supervisor))),
       retainLog: (retention) => onAttach(({ replica }) => replica.appliedLog.retain(retention)),
       monitorCertificates: (flag, path) => this.#options.tls.expiries.addFile(flag, path),
+      rejectCertificates: (source) => onAttach(() => this.#options.tls.extensionRules.add(source)),
+      recheckConnections: () => this.#options.tls.extensionRules.recheck(),
       run: (task, work) => supervisor.run(task, work),
       runSliced: (job) => supervisor.runSliced(job),
       reportFailure: (source, error) => supervisor.report(source, error),

@@ -21,6 +21,7 @@ import type { HttpExchange } from "../http/exchange.ts";
 import type { HttpBuffers } from "../http/http-buffers.ts";
 import type { RouteOptions } from "../http/route-table.ts";
 import type { LocalStream } from "../services/local-call.ts";
+import type { CertificateRuleSource } from "../tls/certificate-rules.ts";
 import type { AdminCallHandler } from "./admin-calls.ts";
 import type { Interceptor } from "./interceptor.ts";
 import type { LocalCaller, ReplicaView } from "./replica-view.ts";
@@ -157,6 +158,14 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   retainLog(retention: LogRetention): void;
   /** Adds the certificates in a flag's PEM file to the expiry metric. An empty path is ignored. */
   monitorCertificates(flag: string, path: string): void;
+  /**
+   * Adds a rule for the certificates on every TLS listener, and for those of dialed peers. Open
+   * connections are checked within a second of a change. `source` runs for each handshake, may read
+   * `replica`, and must not throw. Must be called in `start`.
+   */
+  rejectCertificates(source: CertificateRuleSource): void;
+  /** Checks the open TLS connections now, and resolves once the rejected ones are closed. */
+  recheckConnections(): Promise<void>;
   /**
    * Runs a background task once the member serves clients. If the task rejects, it is restarted
    * with exponential backoff. The task must return promptly when `stopping` is aborted.

@@ -20,6 +20,7 @@ import { chooseCipherSuites } from "../config/cipher-suites.ts";
 import type { ServerConfig, TlsFiles } from "../config/server-config.ts";
 import { isSecureUrl, type ServerUrl } from "../config/server-url.ts";
 import { CertificateExpiries } from "./certificate-expiries.ts";
+import { CertificateRules } from "./certificate-rules.ts";
 import type { NameResolver } from "./client-identity.ts";
 import { type PeerDomain, peerDialing } from "./peer-dialing.ts";
 import { selfSignedFiles } from "./self-signed.ts";
@@ -43,6 +44,7 @@ export interface MemberTls {
    */
   readonly dialPeer: () => TlsSettings;
   readonly expiries: CertificateExpiries;
+  readonly extensionRules: CertificateRules;
 }
 
 /** The TLS settings cannot be used. */
@@ -93,6 +95,7 @@ export async function createTls(
     addresses: namesBeyondHostsFile(ports.timers),
   };
   const expiries = new CertificateExpiries();
+  const extensionRules = new CertificateRules();
   const serve = async (
     name: "client" | "peer",
     sided: Sided,
@@ -108,7 +111,7 @@ export async function createTls(
     }
     if (!urls.some(isSecureUrl)) return null;
     checkFiles(files);
-    return ServerSide.open({ name, files, protocol, logger, resolver, ...ports });
+    return ServerSide.open({ name, files, protocol, logger, resolver, extensionRules, ...ports });
   };
   try {
     const peer = await resolveFiles("peer", config, logger, ports);
@@ -129,7 +132,7 @@ export async function createTls(
     ]);
     const clientFor = async (urls: readonly ServerUrl[]) =>
       urls.some(isSecureUrl) ? (client ?? (await clientSide(urls))) : null;
-    return { client, clientFor, peer: peerSide, dialPeer, expiries };
+    return { client, clientFor, peer: peerSide, dialPeer, expiries, extensionRules };
   } catch (error) {
     throw error instanceof TlsRejected ? error : new TlsRejected("failed to set up TLS", error);
   }

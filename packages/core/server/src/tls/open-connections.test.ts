@@ -9,6 +9,7 @@ import { type TestContext, test } from "node:test";
 import { connect, type TLSSocket } from "node:tls";
 import { until } from "@kvorum/base/testing";
 import { connectTls, leafCertificate } from "@kvorum/net";
+import { type CertificateRule, CertificateRules } from "./certificate-rules.ts";
 import { RECHECKS_PER_STEP, TRUST_POLL_MS } from "./limits.ts";
 import { OpenConnections } from "./open-connections.ts";
 import { peerDialing } from "./peer-dialing.ts";
@@ -36,7 +37,13 @@ async function prepare(t: TestContext, name: "client" | "peer") {
   writeFileSync(trustedCaFile, `${ours.cert}\n${theirs.cert}`);
   writeFileSync(crlFile, await ours.revoke([], "der"));
   const files = { ...noFiles, ...writePair(directory, "server", server), trustedCaFile, crlFile };
-  const site = await openSite(t, { name, files });
+  const extensionRules = new CertificateRules();
+  let rule: CertificateRule | null = null;
+  extensionRules.add(() => rule);
+  const reject = (name: string) => {
+    rule = ({ commonName }) => (commonName === name ? "revoked by a rule" : null);
+  };
+  const site = await openSite(t, { name, files, extensionRules });
   const open = async ({ cert, key }: Issued): Promise<TLSSocket> => {
     const target = { host: "127.0.0.1", port: site.port };
     const socket = connect({ ...target, cert, key, rejectUnauthorized: false });
@@ -54,7 +61,7 @@ async function prepare(t: TestContext, name: "client" | "peer") {
     site.lines
       .filter(({ msg }) => msg.startsWith(`closed ${name} connections`))
       .map((line) => `${line["common-name"]} ${line["connections"]}`);
-  return { site, files, open, pollUntil, closures };
+  return { site, files, open, pollUntil, closures, extensionRules, reject };
 }
 
 for (const name of ["client", "peer"] as const) {
@@ -74,6 +81,44 @@ for (const name of ["client", "peer"] as const) {
     assert.deepEqual(closures(), ["revoked 2", "foreign 1"]);
   });
 }
+
+test("an extension's rule closes connections at the next poll, and rejects new ones", async (t) => {
+  const { site, open, pollUntil, closures, reject } = await prepare(t, "client");
+  const [first, second] = await Promise.all([revoked, foreign, kept].map(open));
+  for (const [name, socket] of [
+    ["revoked", first],
+    ["foreign", second],
+  ] as const) {
+    reject(name);
+    await pollUntil(() => socket!.closed);
+  }
+  assert.deepEqual(closures(), ["revoked 1", "foreign 1"]);
+  await assert.rejects(open(foreign));
+  assert.equal(site.lines.at(-1)!["error"], "revoked by a rule");
+});
+
+test("a recheck applies a rule immediately, together with the current CA file", async (t) => {
+  const { files, open, closures, extensionRules, reject } = await prepare(t, "client");
+  writeFileSync(files.trustedCaFile, ours.cert);
+  await extensionRules.recheck();
+  writeFileSync(files.trustedCaFile, `${theirs.cert}\n${ours.cert}`);
+  await Promise.all([revoked, foreign].map(open));
+  reject("revoked");
+  await extensionRules.recheck();
+  assert.deepEqual(closures(), ["revoked 1"]);
+});
+
+test("an extension's rule applies to dialed peers", async (t) => {
+  const { site, reject } = await prepare(t, "peer");
+  const chain = [leafCertificate(Buffer.from(revoked.cert))] as const;
+  const socket = new PassThrough() as unknown as TLSSocket;
+  t.after(() => socket.destroy());
+  site.side.admitDialed(socket, chain);
+  reject("revoked");
+  assert.throws(() => site.side.admitDialed(socket, chain), /revoked by a rule/);
+  await site.side.connections.verifyAgain();
+  assert.ok(socket.destroyed);
+});
 
 test("the CRL applies to open connections while the CA file is unusable", async (t) => {
   const { site, files, open, pollUntil, closures } = await prepare(t, "client");

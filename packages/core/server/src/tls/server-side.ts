@@ -3,8 +3,8 @@
  * (docs/spec/peer-protocol.md 11).
  *
  * The certificate, key, CA file and CRL are reloaded when they change. Sessions are never resumed,
- * so every connection goes through all checks. If the CA file or the CRL changes, the open
- * connections are verified again.
+ * so every connection goes through all checks. If the CA file, the CRL or an extension's rule
+ * changes, the open connections are verified again.
  */
 
 import { constants } from "node:crypto";
@@ -13,6 +13,7 @@ import { createSecureContext, type SecureContextOptions, type TLSSocket } from "
 import type { Clock, Timers } from "@kvorum/base";
 import { UnfinishedHandshakes } from "@kvorum/http2";
 import {
+  type Certificate,
   CertificateError,
   type Chain,
   memoizeLast,
@@ -31,6 +32,7 @@ import {
 } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 import type { TlsFiles } from "../config/server-config.ts";
+import { type CertificateRule, CertificateRules } from "./certificate-rules.ts";
 import {
   checkRevocation,
   IdentityRejected,
@@ -58,6 +60,7 @@ export interface ServerSideOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly resolver: NameResolver;
+  readonly extensionRules?: CertificateRules;
   /** Lower limits for tests. */
   readonly handshakeLimits?: { readonly maxPerAddress: number };
 }
@@ -77,6 +80,9 @@ export class ServerSide {
   /** Call its `verifyAgain` after any change of the rules in `#rejectionOf`. */
   readonly connections: OpenConnections;
   readonly #load: () => Loaded;
+  readonly #extensionRules: CertificateRules;
+  /** The rules of the extensions at the last poll. */
+  #polledRules: readonly (CertificateRule | null)[] = [];
   /** The rules for open connections. `trusted` is null without a CA file. */
   #rules: { trusted: TrustStore | null; revoked: RevokedSerials | undefined } | null = null;
 
@@ -123,6 +129,12 @@ export class ServerSide {
           },
         ),
     });
+    this.#extensionRules = options.extensionRules ?? new CertificateRules();
+    this.#extensionRules.onRecheck(async () => {
+      // A connection may have been accepted with a CA that the last poll did not see.
+      await this.#reload(files.trustedCaFile !== "");
+      await this.connections.verifyAgain();
+    });
   }
 
   /** @throws TlsInputError if a file is unusable */
@@ -146,6 +158,7 @@ export class ServerSide {
    * @throws IdentityRejected
    */
   admitDialed(socket: TLSSocket, chain: Chain): void {
+    this.#extensionRules.check(chain[0]);
     const { revoked } = this.identity;
     if (revoked !== null) {
       // If this finds a change, the next poll or the next attempt applies it.
@@ -169,12 +182,18 @@ export class ServerSide {
       if (!(error instanceof TlsInputError)) throw error;
     }
     this.#rules = { trusted, revoked };
-    return trusted !== previous?.trusted || revoked !== previous.revoked;
+    const polled = this.#polledRules;
+    this.#polledRules = this.#extensionRules.current();
+    const hasNewRule = this.#polledRules.some((rule, index) => rule !== polled[index]);
+    return hasNewRule || trusted !== previous?.trusted || revoked !== previous.revoked;
   }
 
   #rejectionOf({ chain, role, verifiedMs }: Presented): string | null {
     const { trusted, revoked } = this.#rules ?? {};
-    const rejection = revoked ? rejectionBy(() => checkRevocation(chain, revoked)) : null;
+    const rejection = rejectionBy(() => {
+      this.#extensionRules.check(chain[0]);
+      if (revoked) checkRevocation(chain, revoked);
+    });
     if (rejection !== null || !trusted) return rejection;
     const at = (nowMs: number) => rejectionBy(() => verifyChain(chain, { trusted, role, nowMs }));
     // Expiry closes no connection. A renewed CA may not have been valid at the handshake, though.
@@ -187,6 +206,11 @@ export class ServerSide {
    */
   context(): SecureContextOptions {
     return this.#load().context;
+  }
+
+  /** @throws IdentityRejected if an extension rejects the certificate */
+  checkExtensionRules(leaf: Certificate): void {
+    this.#extensionRules.check(leaf);
   }
 
   /**

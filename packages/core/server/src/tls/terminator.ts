@@ -228,6 +228,7 @@ export class TlsTerminator {
     try {
       chain = side.verifyClient(socket);
       checkAllowedNames(chain[0], side.identity);
+      side.checkExtensionRules(chain[0]);
       authorizeClient(socket, chain[0].commonName);
       if (this.#passesWithoutWaiting(chain, handshake)) {
         side.connections.add(socket, chain, "client");
@@ -299,6 +300,8 @@ export class TlsTerminator {
       await checkAddressByName(chain[0], plainAddress(handshake.remoteAddress), resolver, signal);
     }
     if (identity.revoked !== null) checkRevocation(chain, await identity.revoked.serials());
+    // A rule may have changed during the wait.
+    this.#options.side.checkExtensionRules(chain[0]);
   }
 
   async #checkLater(chain: Chain, socket: TLSSocket, handshake: Handshake): Promise<void> {

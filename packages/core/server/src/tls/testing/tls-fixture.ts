@@ -15,6 +15,7 @@ import { Logger } from "@kvorum/telemetry";
 import { chooseCipherSuites } from "../../config/cipher-suites.ts";
 import type { TlsFiles } from "../../config/server-config.ts";
 import { ClientListener } from "../../listeners/client-listener.ts";
+import { CertificateRules } from "../certificate-rules.ts";
 import type { NameResolver } from "../client-identity.ts";
 import { ServerSide } from "../server-side.ts";
 import type { Issued } from "./authority.ts";
@@ -119,6 +120,7 @@ export async function openSite(
     readonly servesPlain?: boolean;
     readonly name?: "client" | "peer";
     readonly isStarting?: boolean;
+    readonly extensionRules?: CertificateRules;
   },
 ): Promise<TlsSite> {
   const time = tlsTime();
@@ -131,6 +133,7 @@ export async function openSite(
     logger,
     clock: time,
     timers: time,
+    extensionRules: options.extensionRules ?? new CertificateRules(),
     handshakeLimits: { maxPerAddress: MAX_HANDSHAKES_PER_ADDRESS },
     resolver: options.resolver ?? { listed: () => [], reverse: noNames, addresses: noNames },
   });
