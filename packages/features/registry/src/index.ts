@@ -14,6 +14,7 @@ import { plainApi } from "@kvorum/plain-api";
 import { pprof } from "@kvorum/pprof";
 import { schemas } from "@kvorum/schemas";
 import type { Extension } from "@kvorum/server-core/extension";
+import { revocations } from "@kvorum/setup";
 import { space } from "@kvorum/space";
 import { tracing } from "@kvorum/tracing";
 
@@ -24,6 +25,7 @@ export const extensions: readonly Extension[] = [
   limits,
   schemas,
   access,
+  revocations,
   pprof,
   history,
   plainApi,

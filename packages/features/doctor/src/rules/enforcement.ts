@@ -1,5 +1,6 @@
-/** Finds members that cannot enforce the cluster's revocations or schemas. */
+/** Finds members that cannot enforce the cluster's revocations or schemas, and lost revocations. */
 
+import { shellWord } from "@kvorum/base";
 import type { Evidence } from "../evidence/evidence.ts";
 import { type Report, reached } from "./rule.ts";
 
@@ -24,5 +25,20 @@ export function findUnenforced(evidence: Evidence, report: Report): void {
         commands: [],
       });
     }
+  }
+}
+
+export function findUnstoredRevocations({ unstoredRevocations }: Evidence, report: Report): void {
+  if (unstoredRevocations === null) report.skip("reading the revocations needs root and a quorum");
+  for (const { name, path } of unstoredRevocations ?? []) {
+    report.find({
+      severity: "critical",
+      summary: `A key of ${name} is revoked only in the cluster's folder`,
+      evidence: `The cluster lacks the revocation in ${path}, so it accepts that key.`,
+      cause:
+        "The cluster was restored to an earlier time, the revocation was interrupted, or the role kvorum-revocations was changed.",
+      advice: "Revoke the key again.",
+      commands: [`kvorum cert revoke ${shellWord(path)}`],
+    });
   }
 }

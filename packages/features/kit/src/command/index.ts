@@ -3,6 +3,13 @@
 export { adminMethod } from "../calls/admin-call.ts";
 export { canonicalTime, parsePastTime } from "../parse-time.ts";
 export { addRecord, RECORD_ROLES, readRecords, removeRecord } from "../records/records.ts";
+export {
+  keyFileName,
+  keyFilesIn,
+  keyIdOf,
+  REVOKED_KEYS_FOLDER,
+  usesCaOf,
+} from "../records/revocations.ts";
 export { schemaViolations } from "../records/schema-check.ts";
 export { offerOrApply } from "./apply-plan.ts";
 export { nonEnforcingMembers, noteOpenRecords } from "./await-enforcement.ts";
@@ -19,6 +26,7 @@ export {
   skipOf,
   skippingQueue,
 } from "./plan.ts";
+export { presentedChain, tlsAddress } from "./presented-chain.ts";
 export { defineRun, Session, type SessionOptions } from "./session.ts";
 export {
   entriesAt,

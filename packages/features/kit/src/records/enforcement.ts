@@ -20,17 +20,19 @@ const GAUGES = {
 /**
  * Call it in the `start` of the extension that is named `kind`.
  * @param enforcedRevision - returns the auth revision whose records this member enforces.
+ * @param details - returns more fields for the status section.
  */
 export function reportEnforcement(
   host: ExtensionHost,
   kind: RecordKind,
   enforcedRevision: () => number,
+  details?: () => object,
 ): void {
   const { records } = createMetrics(host.metrics, { records: GAUGES[kind] });
   void host.ready.then(() =>
     records.readFrom(() => host.replica.role(RECORD_ROLES[kind])?.keyPermission.length ?? 0),
   );
-  host.publishStatus(() => ({ authRevision: enforcedRevision() }));
+  host.publishStatus(() => ({ ...details?.(), authRevision: enforcedRevision() }));
   host.serveAdminCall(enforcementCall(kind), async () => {
     const error = await host.replica.readIndex();
     if (error !== null) throw error;

@@ -7,7 +7,13 @@ import { badArguments, invalidInput } from "@kvorum/command-kit";
 import { loadCa, type StoredCa } from "../files/ca-files.ts";
 import { readText } from "../files/pem-files.ts";
 import type { Inventory, Member } from "./inventory.ts";
-import { ADMIN_FOLDER, CA_FOLDER, CLIENTS_FOLDER, INVENTORY_FILE } from "./layout.ts";
+import {
+  ADMIN_FOLDER,
+  CA_FOLDER,
+  CLIENTS_FOLDER,
+  INVENTORY_FILE,
+  REPLACED_FOLDER,
+} from "./layout.ts";
 import { parseHost, parseName } from "./names.ts";
 
 export class ClusterDirectory {
@@ -49,6 +55,11 @@ export class ClusterDirectory {
     const names = [...this.inventory.members.map(({ name }) => name), ADMIN_FOLDER];
     const folders = names.map((name) => join(this.path, name));
     return [...folders, ...entriesOf(join(this.path, CLIENTS_FOLDER))].flatMap(certificateFilesIn);
+  }
+
+  /** Lists the certificate files of former members, and the earlier ones of current members. */
+  replacedCertificateFiles(): string[] {
+    return entriesOf(join(this.path, REPLACED_FOLDER)).flatMap(certificateFilesIn);
   }
 
   /** @param flag - the flag that has the name */

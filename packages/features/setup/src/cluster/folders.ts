@@ -47,7 +47,10 @@ export function identityFiles(name: string, { certificate, key }: Identity, issu
   return { [`${name}.crt`]: certificatePem(...chain), [`${name}.key`]: keyPem(key) };
 }
 
-export function pkcs12Files(name: string, identity: Identity): Folder {
+export function pkcs12Files(
+  name: string,
+  identity: Identity,
+): { [name: string]: string | Uint8Array } {
   const password = generatePassword();
   return {
     [`${name}.p12`]: encodePkcs12(identity, password),

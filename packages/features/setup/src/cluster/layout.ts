@@ -6,6 +6,9 @@ export const ADMIN_FOLDER = "admin";
 export const CLIENTS_FOLDER = "clients";
 /** Holds the folders of members that were replaced or removed. */
 export const REPLACED_FOLDER = "replaced";
+/** Holds the files of revoked client keys. */
+export const REVOKED_FOLDER = "revoked";
+export const ISSUED_KEYS_FOLDER = "ca/issued";
 
 export const RESERVED_NAMES: readonly string[] = [
   INVENTORY_FILE,
@@ -13,6 +16,7 @@ export const RESERVED_NAMES: readonly string[] = [
   ADMIN_FOLDER,
   CLIENTS_FOLDER,
   REPLACED_FOLDER,
+  REVOKED_FOLDER,
 ];
 
 export const CONFIG_FILE = "etcd.conf.yml";
@@ -21,6 +25,8 @@ export const UNIT_FILE = "etcd.service";
 export const INSTALL_SCRIPT = "install.sh";
 /** Installs renewed certificates on a member's host. */
 export const RENEWAL_SCRIPT = "install-certificates.sh";
+/** Installs new keys on a member's host. */
+export const KEY_SCRIPT = "install-keys.sh";
 export const INITIAL_PASSWORD_FILE = "initial-root-password";
 export const JOIN_PASSWORD_FILE = "join-password";
 /** The password that replaces the initial one. It is stored only in the administrator's folder. */

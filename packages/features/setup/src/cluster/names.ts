@@ -10,9 +10,11 @@ const NAME = /^[a-z\d][\w.-]{0,63}$/i;
 const DNS_LABEL = /^[a-z\d]([\w-]{0,61}[a-z\d])?$/;
 const MAX_DNS_NAME_LENGTH = 253;
 
+export const isName = (text: string): boolean => NAME.test(text);
+
 /** Checks the name of a member or a client, which is also the name of its folder. */
 export function parseName(text: string, reserved: readonly string[]): string {
-  if (!NAME.test(text)) {
+  if (!isName(text)) {
     throw badArguments(
       `invalid name ${quoteText(text)}: use up to 64 ASCII letters, digits, ".", "_" and "-", and start with a letter or digit`,
     );

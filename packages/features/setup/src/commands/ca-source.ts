@@ -20,9 +20,8 @@ export function caSource(
   if (flags.isChanged("cacert")) throw badArguments("use --ca-cert and --ca-key, not --cacert");
   const [certFile, keyFile] = [pathFlag(flags, "ca-cert"), flags.string("ca-key")];
   if (certFile === "" && keyFile === "") {
-    const enclosing = flags.isChanged("dir") ? null : ClusterDirectory.around(paths[0]);
-    const path = enclosing === null ? pathFlag(flags, "dir") : safePath(enclosing);
-    if (flags.isChanged("dir") || ClusterDirectory.exists(path)) return new ClusterDirectory(path);
+    const cluster = findCluster(flags, paths);
+    if (cluster !== null) return cluster;
     throw badArguments("set --dir to the directory of kvorum init, or set --ca-cert and --ca-key");
   }
   if (certFile === "" || keyFile === "") {
@@ -30,6 +29,15 @@ export function caSource(
   }
   if (flags.isChanged("dir")) throw badArguments("--dir cannot be combined with --ca-cert");
   return loadCa(certFile, keyFile, flags.string("ca-password-file"));
+}
+
+/** Returns the directory of `--dir`, or else the one around the first path, or else the default. */
+export function findCluster(flags: FlagSet, paths: readonly string[]): ClusterDirectory | null {
+  const enclosing = flags.isChanged("dir") ? null : ClusterDirectory.around(paths[0]);
+  const path = enclosing === null ? pathFlag(flags, "dir") : safePath(enclosing);
+  return flags.isChanged("dir") || ClusterDirectory.exists(path)
+    ? new ClusterDirectory(path)
+    : null;
 }
 
 /** Rejects a CA that is not valid now, and warns if it expires before a certificate that it signs. */

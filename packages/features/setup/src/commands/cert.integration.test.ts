@@ -62,7 +62,10 @@ test("an expired CA is signed into a new file, which later commands use", async 
   await space.cert("renew");
   const after = space.snapshot();
   assert.deepEqual(
-    [...after.keys()].filter((path) => before.get(path) !== after.get(path)).sort(),
+    [...after.keys()]
+      .filter((path) => before.get(path) !== after.get(path))
+      .filter((path) => !path.startsWith(space.path("ca/issued")))
+      .sort(),
     "a/install-certificates.sh a/peer.crt a/server.crt admin/root.crt admin/root.p12 ca/ca.renewed-1.crt ca/peer-ca.renewed-1.crt"
       .split(" ")
       .map((name) => space.path(name)),

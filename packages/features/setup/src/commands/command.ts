@@ -30,8 +30,10 @@ export const initCommand: Command = {
   load: async () => (await import("./init.ts")).run,
 };
 
+const dir = text("dir", "the directory that kvorum init wrote", "cluster");
+
 const caFlags = [
-  text("dir", "the directory that kvorum init wrote", "cluster"),
+  dir,
   text("ca-cert", "the certificate of another CA, instead of --dir"),
   text("ca-key", "the key of --ca-cert"),
   text("ca-password-file", "a file with the password of an encrypted --ca-key"),
@@ -39,7 +41,7 @@ const caFlags = [
 
 export const certCommand: Command = {
   name: "cert",
-  summary: "Issues, renews and checks TLS certificates",
+  summary: "Issues, lists, renews, revokes and checks TLS certificates",
   subcommands: [
     {
       name: "issue",
@@ -54,16 +56,35 @@ export const certCommand: Command = {
         bool("pkcs12", "also write a PKCS #12 file, for a browser or Java"),
         list("san", "issue a server's certificate for these names or addresses, with no user"),
         bool("peer", "sign with the peer CA of --dir; requires --san"),
+        bool(
+          "new-key",
+          "issue a second key for a name that has a valid one; for a member, replace the keys in its folder",
+        ),
         days,
       ],
       load: async () => (await import("./issue.ts")).run,
+    },
+    {
+      name: "list",
+      summary: "Lists the names, expiry dates and states of the certificates in --dir",
+      flags: [dir],
+      load: async () => (await import("./list.ts")).run,
+    },
+    {
+      name: "revoke",
+      positionals: "<name | certificate file | folder>...",
+      summary: "Makes every member reject a key, and close its connections",
+      notes:
+        "It connects to the cluster, and needs the root role. If a member is down or cannot enforce the revocation, it is stored anyway, and the exit code is 1.",
+      flags: [dir],
+      load: async () => (await import("./revoke.ts")).run,
     },
     {
       name: "renew",
       positionals: "[certificate file | folder]...",
       summary: "Renews certificates in place, with the same keys, and adds names to them",
       notes:
-        "Without files, it renews the members and clients in --dir. A CA that has expired, or is among the files, is signed again into a new file.",
+        "Without files, it renews the members and clients in --dir. It skips revoked keys. A CA that has expired, or is among the files, is signed again into a new file.",
       flags: [
         ...caFlags,
         list(

@@ -59,7 +59,7 @@ export function removeMembers(session: Session, out: string): void {
 export function retireFolder(batch: FileBatch, out: string, name: string): void {
   if (!existsSync(join(out, name))) return;
   const pathOf = (number: number) => join(out, REPLACED_FOLDER, `${name}-${number}`);
-  batch.moveFolder(join(out, name), firstUnused(pathOf));
+  batch.move(join(out, name), firstUnused(pathOf));
 }
 
 /** Updates the inventory and the administrator's endpoints. */

@@ -12,6 +12,7 @@ import {
   parseMembers,
   peerUrl,
 } from "../cluster/inventory.ts";
+import { recordFolders } from "../cluster/key-register.ts";
 import * as layout from "../cluster/layout.ts";
 import type { Joining } from "../cluster/member-config.ts";
 import { FileBatch, type Folder, requireUnused } from "../files/file-batch.ts";
@@ -51,6 +52,7 @@ export const run: Run = defineOfflineRun([0, Infinity], async (session) => {
   const result = await (ClusterDirectory.exists(out) ? addMembers(job) : createCluster(job));
   session.signal.throwIfAborted();
   batch.commit();
+  recordFolders(new ClusterDirectory(out));
   report(job, result);
 });
 

@@ -56,7 +56,7 @@ test("a renewal keeps the key, and the name that was added as check advises", { 
 test("a host with another key installs nothing, until its certificate is adopted", { skip }, () => {
   using space = new Workspace();
   const { attempt, shell, stepsOf, installed } = hostWithNewName(space);
-  shell(`kvorum cert issue m0 --san db.example.com,10.0.1.10
+  shell(`kvorum cert issue m0 --new-key --san db.example.com,10.0.1.10
     for type in crt key; do cp cluster/clients/m0/m0.$type ${HOST}/server.$type; done`);
   const before = installed();
   const { status, stderr } = attempt(stepsOf("kvorum cert renew --san lb.example.com"));

@@ -4,10 +4,13 @@ import { X509Certificate } from "node:crypto";
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { badArguments, invalidInput } from "@kvorum/command-kit";
+import { keyIdOf, type Session } from "@kvorum/feature-kit/command";
 import { matchesHost } from "@kvorum/net";
 import { namesOf } from "../check/report.ts";
 import { ClusterDirectory, certificateFilesIn } from "../cluster/cluster-directory.ts";
-import { expecting, readCertificates, readKey } from "../files/pem-files.ts";
+import { knownKeys } from "../cluster/key-register.ts";
+import { expecting, keyFileOf, readCertificates, readKey } from "../files/pem-files.ts";
+import { KeyStates } from "../revocation/key-states.ts";
 import { isCa, isForServers } from "../x509/ca.ts";
 import type { CertificateFile } from "./renew-steps.ts";
 import { type Step, sh } from "./steps.ts";
@@ -58,6 +61,31 @@ export function withoutDuplicates(files: readonly CertificateFile[]): Certificat
   return [...new Map(files.map((file) => [realpathSync(file.path), file])).values()];
 }
 
+/** Omits the revoked keys. A renewal has a new serial number, which no CRL lists. */
+export async function withoutRevoked(
+  session: Session,
+  cluster: ClusterDirectory,
+  files: readonly CertificateFile[],
+): Promise<CertificateFile[]> {
+  const states = await KeyStates.read(cluster);
+  if (states.problems.length > 0 && files.some(isLeaf)) {
+    const advice =
+      "Nothing was renewed, because a key may be revoked. Copy an intact CRL to the member's folder.";
+    throw invalidInput([...states.problems, advice].join("\n"));
+  }
+  const known = new Map(knownKeys(cluster).map((key) => [key.keyId, key]));
+  const kept = files.filter(({ path, source = path, certificate }) => {
+    const { certificates = [], isRevoked = false } = known.get(keyIdOf(certificate)) ?? {};
+    const key = { certificates: [certificate, ...certificates] as const, isRevoked };
+    const state = states.of(key, session.terminal.wallMs());
+    if (state === "valid" || state === "expired") return true;
+    session.note(`Skipped ${source}, because its key is ${state}.`);
+    return false;
+  });
+  if (kept.length > 0) return kept;
+  throw invalidInput("nothing was renewed; replace a revoked key with kvorum cert issue");
+}
+
 /** Pairs each of a host's certificates with the file in the member's folder that it replaces. */
 export function adoptedTargets(
   paths: readonly string[],
@@ -86,22 +114,21 @@ export function adoptedKeySteps(
   inCluster: readonly CertificateFile[],
 ): Step[] {
   return adopted.flatMap(({ path, certificate }) => {
-    const keyOf = (file: string) => file.replace(/\.crt$/, ".key");
     const hasKey = (file: string) =>
-      existsSync(keyOf(file)) &&
-      new X509Certificate(certificate.raw).checkPrivateKey(readKey(keyOf(file)));
+      existsSync(keyFileOf(file)) &&
+      new X509Certificate(certificate.raw).checkPrivateKey(readKey(keyFileOf(file)));
     if (hasKey(path)) return [];
     const original = inCluster.find(
       (file) =>
         file.certificate.publicKey.raw.equals(certificate.publicKey.raw) && hasKey(file.path),
     );
-    const text = `${keyOf(path)} is not the host's key. Renewals do not need it, but kvorum cert check does.`;
+    const text = `${keyFileOf(path)} is not the host's key. Renewals do not need it, but kvorum cert check does.`;
     return original === undefined
       ? [{ text: `${text}\nReplace it with the key from the host.`, commands: [] }]
       : [
           {
             text: `${text} Replace it:`,
-            commands: [sh`cp ${keyOf(original.path)} ${keyOf(path)}`],
+            commands: [sh`cp ${keyFileOf(original.path)} ${keyFileOf(path)}`],
           },
         ];
   });

@@ -6,6 +6,7 @@ import { badArguments, invalidInput, type Run } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import type { Certificate } from "@kvorum/net";
 import { ClusterDirectory, inventoryText } from "../cluster/cluster-directory.ts";
+import { recordFolders } from "../cluster/key-register.ts";
 import { INVENTORY_FILE } from "../cluster/layout.ts";
 import { parseAlternativeName } from "../cluster/names.ts";
 import { renewalPath, type StoredCa } from "../files/ca-files.ts";
@@ -31,6 +32,7 @@ import {
   readFirst,
   withCopies,
   withoutDuplicates,
+  withoutRevoked,
 } from "./renew-targets.ts";
 import { stepLines } from "./steps.ts";
 
@@ -49,7 +51,8 @@ export const run: Run = defineOfflineRun([0, Infinity], async (session) => {
       ? namedTargets(paths, newNames.length > 0)
       : adoptedTargets(session.args, cluster!, adopter);
   if (named.length === 0) throw badArguments("name the certificate files to renew");
-  const targets = withoutDuplicates(newNames.length > 0 ? withCopies(named, inCluster) : named);
+  const wanted = withoutDuplicates(newNames.length > 0 ? withCopies(named, inCluster) : named);
+  const targets = cluster === null ? wanted : await withoutRevoked(session, cluster, wanted);
 
   using batch = new FileBatch();
   const renewal = new Renewal(session, batch, newNames);
@@ -65,7 +68,11 @@ export const run: Run = defineOfflineRun([0, Infinity], async (session) => {
   }
   const keySteps = adopter === "" ? [] : adoptedKeySteps(named, inCluster);
   session.signal.throwIfAborted();
+  const files = targets.map(({ path }) => path);
+  // A CRL may later list the serial number of either certificate.
+  if (cluster !== null) recordFolders(cluster, files);
   batch.commit();
+  if (cluster !== null) recordFolders(cluster, files);
 
   const steps = [...keySteps, ...renewalSteps(renewal.written, cluster, inCluster)];
   const renewed = renewal.written.map(({ path, certificate }) => ({

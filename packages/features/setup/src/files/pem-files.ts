@@ -17,6 +17,9 @@ import {
 
 export const readBytes = (path: string): Buffer => watchFile(path)();
 
+/** Returns the path of the private key that belongs next to a certificate file. */
+export const keyFileOf = (path: string): string => `${path.replace(/\.crt$/, "")}.key`;
+
 /** Reads UTF-8 or UTF-16 text, with any line endings. */
 export function readText(path: string): string {
   return parseOrFail(

@@ -39,7 +39,7 @@ id etcd > /dev/null 2>&1 || useradd --system --home-dir ${STATE_DIR} --shell /us
 install -d -o etcd -m 700 ${INSTALL_DIR}
 # This includes any file that was added to the folder, such as a CRL.
 for file in *; do
-  case $file in ${layout.INSTALL_SCRIPT} | ${layout.RENEWAL_SCRIPT} | ${UNIT_FILE}) continue ;; esac
+  case $file in ${layout.INSTALL_SCRIPT} | ${layout.RENEWAL_SCRIPT} | ${layout.KEY_SCRIPT} | ${UNIT_FILE}) continue ;; esac
   install -o etcd -m 600 "./$file" ${INSTALL_DIR}
 done
 ${backupDirectoryCommands(backupUrl)}setting=ETCD_CONFIG_FILE=${join(INSTALL_DIR, CONFIG_FILE)}
@@ -135,5 +135,25 @@ for file; do install -m 644 "$from/$file" "$to/.$file.new"; done
 sync "$to"/.*.new
 for file; do mv "$to/.$file.new" "$to/$file"; done
 echo "Installed the certificates of ${name}."
+`;
+}
+
+/** Returns the script that replaces a member's keys and their certificates. */
+export function keyScript({ name }: Member, files: readonly string[]): string {
+  return `#!/bin/sh
+# Installs the new keys of ${name} in ${INSTALL_DIR}, or in the directory given as the argument.
+# Run it as root on the member's host.
+set -eu
+from=$(dirname "$0") to=\${1:-${INSTALL_DIR}}
+
+set -- ${files.map(shellWord).join(" ")}
+for file; do
+  [ -e "$to/$file" ] || { echo "Error: $to has no $file, so nothing was installed." >&2; exit 1; }
+done
+# Each new file gets the owner and mode of the one that it replaces.
+for file; do cp -p "$to/$file" "$to/.$file.new" && cat "$from/$file" > "$to/.$file.new" || exit 1; done
+sync "$to"/.*.new
+for file; do mv "$to/.$file.new" "$to/$file"; done
+echo "Installed the new keys of ${name}."
 `;
 }

@@ -58,6 +58,14 @@ export class Workspace implements Disposable {
     return this.steps("cert", ...words, "--dir", this.out);
   }
 
+  /** Returns the name and state of each key in `kvorum cert list`. */
+  async states(): Promise<string[]> {
+    const { stdout } = await this.run(["cert", "list", "--dir", this.out, "-w", "json"]);
+    const { certificates }: { certificates: { name: string; state: string }[] } =
+      JSON.parse(stdout);
+    return certificates.map(({ name, state }) => `${name} ${state}`);
+  }
+
   /** Asserts that a command fails with this message, and changes no file. */
   async rejects(words: readonly string[], message: RegExp): Promise<void> {
     const before = this.snapshot();

@@ -305,6 +305,19 @@ test("the commands in docs/operate/certificates.md work", { skip }, () => {
   assert.match(printed, /ca\.renewed-1\.crt.*No problems found\.\n$/s);
 });
 
+test("the commands in docs/operate/leaked-credential.md work", {
+  skip: skip || skipWithout("openssl"),
+}, () => {
+  const before = `ip link set lo up
+    kvorum init --local infra1
+    etcd --config-file cluster/infra1/etcd.conf.yml 2> infra1.log &
+    kvorum cert issue app
+    . cluster/admin/env
+    until etcdctl user add web:leaked; do sleep 1; done`;
+  const printed = runPage({ page: "docs/operate/leaked-credential.md", before });
+  assert.equal(printed.match(/ revoked +cluster/g)?.length, 4, printed);
+});
+
 test("a member starts with every setting of the sample configuration file", {
   skip: skip || skipWithout("openssl"),
 }, () => {

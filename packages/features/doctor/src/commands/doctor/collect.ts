@@ -16,6 +16,7 @@ import { latestAlarms } from "./alarms.ts";
 import { localCertificates, presentedCertificate } from "./certificates.ts";
 import { collectMigration } from "./collect-migration.ts";
 import { MemberProbe, type Reading } from "./member-probe.ts";
+import { unstoredRevocations } from "./revocations.ts";
 
 const HASH_TIMEOUT_MS = 10 * 60_000;
 
@@ -106,6 +107,7 @@ export async function collect(
     alarms: latestAlarms(after),
     writes,
     certificates: localCertificates(tls),
+    unstoredRevocations: await unstoredRevocations(session, serving?.probe),
     migration: flags.bool("migration")
       ? await collectMigration(
           live.map(({ probe }) => probe),

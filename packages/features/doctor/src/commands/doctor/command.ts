@@ -26,6 +26,11 @@ export const doctorCommand: Command = {
       "data-dir",
       "examine the data directory of a stopped member; contacts the cluster only if endpoints are given",
     ),
+    text(
+      "dir",
+      "the directory that kvorum init wrote, whose revocations the cluster must have",
+      "cluster",
+    ),
     text("wal-dir", "the WAL directory, if it is not inside --data-dir"),
     text(
       "bundle",

@@ -1,6 +1,7 @@
 /** `kvorum doctor` */
 
 import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { KVORUM_VERSION } from "@kvorum/base";
 import { EndpointError } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode, errnoText } from "@kvorum/command-kit";
@@ -60,6 +61,8 @@ function checkFlags({ flags }: Session): void {
     throw badArguments(
       "--migration examines a running cluster and cannot be combined with --data-dir",
     );
+  if (flags.isChanged("dir") && !existsSync(join(flags.string("dir"), "cluster.json")))
+    throw badArguments("--dir must be the directory that kvorum init wrote");
   const bundle = flags.string("bundle");
   if (bundle !== "" && existsSync(bundle)) throw badArguments(`--bundle: ${bundle} already exists`);
 }

@@ -64,6 +64,8 @@ const ROUTES: Readonly<Record<Rule, readonly string[]>> = {
     ...grpc("Access", "CertificateUsers"),
     ...grpc("Enforcement", "schemas"),
     ...grpc("History", "Times"),
+    ...grpc("Enforcement", "revocations"),
+    ...grpc("Revocations", "MemberKeys"),
     ...grpc("Backup", "Status List Now"),
     ...http("/v2/", "GET keys/private", "PUT keys/other", "GET members", "DELETE members/7", "GET machines"),
     ...http("/", "GET v2/stats/self", "GET v2/auth/users", "GET v2/auth/enable", "PUT config/local/log", "GET new"),

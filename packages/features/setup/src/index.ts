@@ -1,0 +1,1 @@
+export { revocations } from "./member/extension.ts";
