@@ -20,7 +20,9 @@ export async function startAuditedMember(
   const [logPath, policyPath, keyPath] = ["audit.log", "policy.yml", "key"].map((name) =>
     join(directory, name),
   ) as [string, string, string];
-  const flags = [`--audit-log-path=${logPath}`, ...(options.flags ?? [])];
+  // The log's marker file is on the real disk, so members must not share a data directory.
+  const dataDir = join(directory, "data");
+  const flags = [`--data-dir=${dataDir}`, `--audit-log-path=${logPath}`, ...(options.flags ?? [])];
   if (options.existingLog !== undefined) writeFileSync(logPath, options.existingLog);
   if (options.policy !== undefined) {
     writeFileSync(policyPath, options.policy);
