@@ -14,6 +14,16 @@ export interface ExpectedDifference {
 export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
   {
     releases: ["0.13.0"],
+    finding: /^test failed: .*auth\.rootPasswordSecret alone does not enable authentication/s,
+    wrongResult: "the chart accepted a root password, and left authentication disabled",
+  },
+  {
+    releases: ["0.13.0"],
+    finding: /^test failed: user text cannot forge or break a record\n.*strictly deep-equal/s,
+    wrongResult: "an audit log that ended in a torn record had no Gap record",
+  },
+  {
+    releases: ["0.13.0"],
     finding: /^test failed: a role without the secrets prefix .*are visible to readers/s,
     wrongResult: "readers of a service could see the credentials of its checks",
   },
