@@ -3,7 +3,7 @@
 import { CatalogError, type CatalogLayout, DEFAULT_LAYOUT, layoutProblem } from "@kvorum/catalog";
 import { badArguments, CommandError, ExitCode, type Run } from "@kvorum/command-kit";
 import { defineRun, type Session, type SessionOptions } from "@kvorum/feature-kit/command";
-import type { Etcd } from "@kvorum/library";
+import type { CallOptions, Etcd } from "@kvorum/library";
 import { CatalogWriter, readCheckers, waitForCheckers } from "@kvorum/library/catalog";
 
 export interface Catalog {
@@ -40,8 +40,12 @@ export async function openCatalog(session: Session, needsChecker = false): Promi
  * Returns the layout that the cluster's checkers publish. A non-empty `prefix` overrides the
  * published prefix.
  */
-export async function findLayout(etcd: Etcd, prefix: string): Promise<CatalogLayout> {
-  const found = (await readCheckers(etcd))?.[0] ?? DEFAULT_LAYOUT;
+export async function findLayout(
+  etcd: Etcd,
+  prefix: string,
+  options: CallOptions = {},
+): Promise<CatalogLayout> {
+  const found = (await readCheckers(etcd, options))?.[0] ?? DEFAULT_LAYOUT;
   const layout = {
     prefix: prefix || found.prefix,
     readPrefixes: found.readPrefixes.filter((one) => one !== prefix),

@@ -48,7 +48,7 @@ export async function runImport(options: ImportOptions, signal: AbortSignal): Pr
   const { local, config, log } = options;
   const { datacenter } = config;
   await runTerms(`import of ${datacenter}`, signal, log, async (end) => {
-    if ((await findLayout(local, "")).datacenter === datacenter)
+    if ((await findLayout(local, "", { signal })).datacenter === datacenter)
       throw new CatalogError("Invalid", `${datacenter} is the name of the local data center`);
     const mutex = new Mutex(local, importLockName(datacenter));
     const copy = async (lock: LockHandle): Promise<void> => {
@@ -91,7 +91,7 @@ class ImportTerm {
     const key = importKey(config.datacenter);
     const value = JSON.stringify({ order } satisfies ImportRecord);
     if ((await local.get(key)) !== value) await this.#commit([{ put: key, value }]);
-    const view = new CatalogView(await findLayout(remote, config.prefix));
+    const view = new CatalogView(await findLayout(remote, config.prefix, { signal: this.#signal }));
     view.subscribe(({ instances }) => {
       for (const { previous, current } of instances) {
         const { service, id } = (current ?? previous)!;
