@@ -1,7 +1,7 @@
 /** Finds out whether the records that a command has stored protect the cluster. */
 
 import { GrpcStatus } from "@kvorum/base";
-import { auth, type Client, ClientError, pause } from "@kvorum/client";
+import { auth, type Client, ClientError, cluster, pause } from "@kvorum/client";
 import { adminMethod } from "../calls/admin-call.ts";
 import { enforcementCall, type MemberEnforcement } from "../records/enforcement.ts";
 import type { RecordKind } from "../records/records.ts";
@@ -22,8 +22,11 @@ export async function nonEnforcingMembers(
   client: Client,
   kind: RecordKind,
 ): Promise<(MemberEnforcement & { readonly reason: string })[]> {
+  let others: Client[] | undefined;
   for (let polls = 1; ; polls++) {
-    const members = await readEnforcement(client, kind);
+    const members =
+      (await readEnforcement(client, kind)) ??
+      (await readFromEndpoints([client, ...(others ??= await clientPerEndpoint(session))], kind));
     if (polls === MAX_POLLS || members.every(({ state }) => state !== "behind")) {
       return members.flatMap(({ name, state }) =>
         state === "enforcing" ? [] : [{ name, state, reason: REASONS[state] }],
@@ -43,12 +46,45 @@ export async function noteOpenRecords(
   session.note(`Authentication is disabled, so any client can change or remove the ${kind}.`);
 }
 
-async function readEnforcement(client: Client, kind: RecordKind): Promise<MemberEnforcement[]> {
+/** Returns null if the member that responds has no such call. */
+async function readEnforcement(
+  client: Client,
+  kind: RecordKind,
+): Promise<MemberEnforcement[] | null> {
   const method = adminMethod<{ members: MemberEnforcement[] }>(enforcementCall(kind), "read");
   try {
     return (await client.unary(method, {})).members;
   } catch (error) {
     if (!(error instanceof ClientError) || error.status !== GrpcStatus.Unimplemented) throw error;
-    return [{ name: "the member that --endpoints names", state: "unable" }];
+    return null;
   }
+}
+
+/** Requests the report from each endpoint. If none has it, names the members behind the endpoints. */
+async function readFromEndpoints(
+  clients: readonly Client[],
+  kind: RecordKind,
+): Promise<MemberEnforcement[]> {
+  const unable = new Set<string>();
+  const failures: ClientError[] = [];
+  for (const client of clients) {
+    try {
+      const report = await readEnforcement(client, kind);
+      if (report !== null) return report;
+      const { header, members } = await client.unary(cluster.memberList, {});
+      const id = header?.memberId ?? 0n;
+      unable.add(members.find(({ ID }) => ID === id)?.name || id.toString(16));
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      failures.push(error);
+    }
+  }
+  if (unable.size === 0) throw failures[0];
+  return [...unable].map((name) => ({ name, state: "unable" }));
+}
+
+async function clientPerEndpoint(session: Session): Promise<Client[]> {
+  const { endpoints } = await session.connection();
+  const all = await Promise.all(endpoints.map((one) => session.lazyEtcd({ endpoints: [one] })));
+  return all.map(({ client }) => client);
 }

@@ -57,7 +57,9 @@ export const run: Run = defineOfflineRun([1, Infinity], async (session) => {
   session.print({ revoked, nonEnforcingMembers: missing }, [
     ...revoked.map(({ name, keyId }) => `Revoked the key ${keyId} of ${name}.`),
     ...moves,
-    ...(missing.length === 0 ? ["Every member rejects it, and has closed its connections."] : []),
+    ...(missing.length === 0
+      ? ["Every member enforces this, and has closed the affected connections."]
+      : []),
     "A restore to an earlier time undoes a revocation. Run this command again after one.",
   ]);
   if (directory === null) session.note("No directory of kvorum init records this revocation.");

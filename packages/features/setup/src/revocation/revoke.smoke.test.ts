@@ -119,7 +119,7 @@ test("the administrator's key can be revoked only after it has a successor", asy
 });
 
 test("a member's keys can be revoked once they are replaced, even if a member cannot enforce it", async (t) => {
-  const { space, members, ports, pair, as, kvorum, open } = await startCluster(
+  const { space, members, ports, url, pair, as, kvorum, open } = await startCluster(
     t,
     ["a", "b", "c"],
     "c",
@@ -136,6 +136,10 @@ test("a member's keys can be revoked once they are replaced, even if a member ca
   assert.match(result, /^1 Revoked.*is stored, but .*\n {2}c runs Go etcd[^\n]*\n$/s);
   await until(() => socket.closed);
   assert.equal(await open(ports[0]![1]!, old), null);
+
+  const words = ["cert", "revoke", space.path("replaced/b-1"), ...as("admin/root")];
+  const viaC = words.map((word) => word.replace(url(0, 0), url(2, 0)));
+  assert.match((await space.run(viaC)).stderr, /\n {2}c runs Go etcd/);
 
   await members[2]!.server.stop();
   await refuses("c", /member c may use/);
