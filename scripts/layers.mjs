@@ -111,7 +111,9 @@ export const layers = {
       "features/pprof",
     ],
   },
-  "commands/kvorum": { imports: [COMMAND_KIT, "features/kit", ...Object.keys(features)] },
+  "commands/kvorum": {
+    imports: [COMMAND_KIT, "features/kit", "features/registry", ...Object.keys(features)],
+  },
 
   "compat/server": { imports: [...wholeCore, "features/pprof", "features/tracing"] },
 

@@ -34,7 +34,7 @@ const sections: Record<string, readonly Command[]> = {
     launched("etcdutl", "Works on data directories and snapshots offline"),
   ],
   Cluster: [
-    initCommand,
+    initCommand(async () => (await import("@kvorum/features")).extensions),
     launched("etcd", "Runs a member"),
     certCommand,
     accessCommand,

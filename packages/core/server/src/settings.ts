@@ -1,6 +1,7 @@
 /** `@kvorum/server-core/settings`: reads and verifies a member's settings without starting it. */
 
 export { peerRouter, peerSourceAddress } from "./cluster/peer-addresses.ts";
+export { configFileRejection, flagNameRejection } from "./command/check-config-file.ts";
 export { parseArguments } from "./config/command-line.ts";
 export { parseConfigFile, readConfigText } from "./config/config-file.ts";
 export { ConfigFileError } from "./config/config-file-error.ts";

@@ -1,1 +1,2 @@
 export { diagnosis } from "./member/extension.ts";
+export { settingsReport } from "./member/settings-report.ts";

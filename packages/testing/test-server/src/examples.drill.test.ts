@@ -89,6 +89,8 @@ function openTerminal(command: string, endpoint: string) {
 for (const entry of readdirSync(`${root}/examples`, { withFileTypes: true })) {
   // service-example.integration.test.ts compiles and runs the TypeScript service.
   if (!entry.isDirectory() || entry.name === "typescript-service") continue;
+  // documents.integration.test.ts runs this one, which has no program.
+  if (entry.name === "cluster-in-git") continue;
   test(`the ${entry.name} example works as its header describes`, async (t) => {
     const hasChecks = entry.name === "health-checks";
     await using server = await startEtcd({ flags: hasChecks ? CATALOG_FLAGS : {} });

@@ -30,6 +30,8 @@ export interface FlagSpec {
   readonly type: "string" | "bool" | "int" | "uint" | "duration" | "list";
   readonly defaultValue: FlagValue;
   readonly usage: string;
+  /** For a list: each occurrence is one item, even if it contains commas or quotes. */
+  readonly isVerbatim?: boolean;
   /** Allowed values, for shell completion. */
   readonly choices?: readonly string[];
 }
@@ -237,7 +239,7 @@ function parseValue(spec: FlagSpec, text: string): FlagValue {
     case "duration":
       return parseDuration(text);
     case "list":
-      return parseList(text);
+      return spec.isVerbatim ? [text] : parseList(text);
   }
 }
 

@@ -12,6 +12,7 @@ import {
 } from "../evidence/evidence.ts";
 import { checkDialUrls } from "./peer-addresses.ts";
 import { groupBy, type Report, type Rule, reached } from "./rule.ts";
+import { findDifferentSettings } from "./shared-settings.ts";
 import {
   clusterCommand,
   etcdctl,
@@ -382,6 +383,7 @@ export const settings: Rule = {
   id: "settings",
   title: "Settings",
   run(evidence, report) {
+    findDifferentSettings(evidence, report);
     const members = reached(evidence);
     const known = members.filter(({ after }) =>
       Object.keys(after).some((name) => name.startsWith("setting:")),

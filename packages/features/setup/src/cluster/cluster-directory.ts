@@ -90,10 +90,11 @@ function entriesOf(folder: string): string[] {
 function readInventory(path: string): Inventory {
   const text = readText(path);
   try {
-    const inventory: Inventory = JSON.parse(text);
+    const stored = JSON.parse(text);
+    const inventory: Inventory = { ...stored, settings: stored?.settings ?? {} };
     checkTypes(inventory, { id: "string", backupUrl: "string", port: "number" });
     checkTypes(inventory, { isLocal: "boolean", isForKubernetes: "boolean" });
-    checkTypes(inventory, { alternativeNames: "array", members: "array" });
+    checkTypes(inventory, { alternativeNames: "array", members: "array", settings: "object" });
     for (const member of inventory.members) {
       checkTypes(member, { name: "string", host: "string", port: "number" });
       parseName(member.name, []);

@@ -20,6 +20,10 @@ export interface Inventory {
   readonly isForKubernetes: boolean;
   /** Empty if backups are off. */
   readonly backupUrl: string;
+  /** The other settings that all members share, by key. See shared-settings.ts. */
+  readonly settings: {
+    readonly [key: string]: string | number | boolean | readonly string[] | null;
+  };
   /** Additional names in every member's server certificate. */
   readonly alternativeNames: readonly string[];
   /** The client port of every member, or of the first local member. */

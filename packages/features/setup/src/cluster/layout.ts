@@ -27,6 +27,8 @@ export const INSTALL_SCRIPT = "install.sh";
 export const RENEWAL_SCRIPT = "install-certificates.sh";
 /** Installs new keys on a member's host. */
 export const KEY_SCRIPT = "install-keys.sh";
+/** Applies changed settings on a member's host. */
+export const SETTINGS_SCRIPT = "install-settings.sh";
 export const INITIAL_PASSWORD_FILE = "initial-root-password";
 export const JOIN_PASSWORD_FILE = "join-password";
 /** The password that replaces the initial one. It is stored only in the administrator's folder. */

@@ -3,16 +3,17 @@
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import {
-  clientUrl,
-  endpointsOf,
-  type Inventory,
-  type Member,
-  metricsUrl,
-  peerUrl,
-} from "./inventory.ts";
-import { DATA_DIR, INITIAL_PASSWORD_FILE, INSTALL_DIR, JOIN_PASSWORD_FILE } from "./layout.ts";
+import { editConfig, settingsOfConfig } from "./config-text.ts";
+import { clientUrl, endpointsOf, type Inventory, type Member, peerUrl } from "./inventory.ts";
+import { DATA_DIR, INITIAL_PASSWORD_FILE, JOIN_PASSWORD_FILE } from "./layout.ts";
 import { isLoopback, isUnspecified } from "./names.ts";
+import {
+  defaultSections,
+  homeOf,
+  isSameValue,
+  LOCAL_ADDRESS_GATE,
+  sharedSettings,
+} from "./shared-settings.ts";
 
 export interface MemberPlan {
   /** The absolute path of the cluster's directory. */
@@ -37,8 +38,17 @@ export interface Joining {
 export const joinUser = ({ name }: Member): string => `join-${name}`;
 
 export function memberConfig(plan: MemberPlan): string {
-  const { directory, inventory, member } = plan;
-  const home = inventory.isLocal ? join(directory, member.name) : INSTALL_DIR;
+  const text = defaultConfig(plan);
+  const defaults = settingsOfConfig(text);
+  const chosen = Object.entries(sharedSettings(plan)).filter(
+    ([key, value]) => !isSameValue(value, defaults[key]),
+  );
+  return editConfig(text, Object.fromEntries(chosen));
+}
+
+function defaultConfig(plan: MemberPlan): string {
+  const { inventory, member } = plan;
+  const home = homeOf(plan);
   const listeners = listenAddresses(plan);
   const tls = (name: string, ca: string) => ({
     "cert-file": join(home, `${name}.crt`),
@@ -60,36 +70,17 @@ export function memberConfig(plan: MemberPlan): string {
           section(
             "Connects to peers from the advertised address. Remove it if the host lacks that address.",
             {
-              "feature-gates": "SetMemberLocalAddr=true",
+              "feature-gates": LOCAL_ADDRESS_GATE,
             },
           ),
         ]
       : []),
-    section("Serves /metrics and /health without a certificate, and no keys.", {
-      "listen-metrics-urls": metricsUrl(member),
-    }),
     section("The CAs are separate, so that a client cannot act as a member.", {
       "client-transport-security": tls("server", "ca.crt"),
       "peer-transport-security": tls("peer", "peer-ca.crt"),
     }),
     ...firstStartSections(plan, home),
-    inventory.isForKubernetes
-      ? section("The Kubernetes API server compacts the history, but never defragments.", {
-          "auto-defrag": true,
-          "enable-v2": false,
-        })
-      : section("Discards old revisions, and returns the free space to the file system.", {
-          "auto-compaction-mode": "periodic",
-          "auto-compaction-retention": "8h",
-          "auto-defrag": true,
-        }),
-    section("Clients stay logged in through restarts and failovers.", {
-      "auth-token-sharing": true,
-    }),
-    section("The console and the plain HTTP API.", { "enable-plain-api": true }),
-    ...(inventory.backupUrl === ""
-      ? []
-      : [section("Continuous backup.", { "backup-url": inventory.backupUrl })]),
+    ...defaultSections(plan).map(([comment, settings]) => section(comment, settings)),
   ].join("\n");
 }
 

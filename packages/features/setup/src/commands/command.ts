@@ -1,14 +1,16 @@
 import { bool, type Command, list, text, uint } from "@kvorum/command-kit";
+import type { Extension } from "@kvorum/server-core/extension";
 import { LEAF_DAYS } from "../x509/validity.ts";
 
 const days = uint("days", "how long the new certificates are valid", BigInt(LEAF_DAYS));
 
-export const initCommand: Command = {
+/** @param loadExtensions - returns the features of a member, whose flags `--set` accepts */
+export const initCommand = (loadExtensions: () => Promise<readonly Extension[]>): Command => ({
   name: "init",
   positionals: "<name>=<address>...",
   summary: "Writes the certificates and configuration of a secure cluster",
   notes:
-    "An address is an IP address or a DNS name. If --out already has a cluster, the new members join it.",
+    "An address is an IP address or a DNS name. If --out already has a cluster, the new members join it. --set and --unset also change its existing members, and need no arguments.",
   flags: [
     text("out", "the directory to write", "cluster"),
     bool("local", "run all members in place on this host; the arguments are only names"),
@@ -18,6 +20,18 @@ export const initCommand: Command = {
       "the IP address to listen on if it is not the member's, as behind NAT: IP for all, or NAME=IP",
     ),
     text("backup-url", "back up continuously to file:///DIRECTORY or s3://BUCKET/PREFIX"),
+    {
+      ...list(
+        "set",
+        "a setting of all members, as FLAG=VALUE with a flag of etcd; may be repeated",
+      ),
+      isVerbatim: true,
+    },
+    list("unset", "the flags to remove from the settings of all members"),
+    list(
+      "per-member",
+      "the flags that differ between members on purpose, and are not carried over",
+    ),
     bool("kubernetes", "leave compaction to kube-apiserver, and issue its certificate"),
     text("replace", "the name of a dead member that the new member replaces"),
     list("remove", "the names of members to remove from --out; takes no arguments"),
@@ -27,8 +41,8 @@ export const initCommand: Command = {
     ),
     days,
   ],
-  load: async () => (await import("./init.ts")).run,
-};
+  load: async () => (await import("./init.ts")).defineInit(await loadExtensions()),
+});
 
 const dir = text("dir", "the directory that kvorum init wrote", "cluster");
 

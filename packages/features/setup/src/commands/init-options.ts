@@ -6,7 +6,6 @@ import { quoteText } from "@kvorum/base";
 import { badArguments, type FlagSet } from "@kvorum/command-kit";
 import type { Inventory, Member } from "../cluster/inventory.ts";
 import { parseAlternativeName, parseListenAddress } from "../cluster/names.ts";
-import { textFlag } from "./offline-run.ts";
 
 const DEFAULT_PORT = 2379;
 /** Leaves the default port to a single member on the same host. */
@@ -20,6 +19,7 @@ export function newInventory(flags: FlagSet): Inventory {
     isLocal,
     isForKubernetes: flags.bool("kubernetes"),
     backupUrl: "",
+    settings: {},
     alternativeNames: [],
     port: isLocal ? DEFAULT_LOCAL_PORT : DEFAULT_PORT,
     members: [],
@@ -34,15 +34,9 @@ export function withOptions(flags: FlagSet, inventory: Inventory): Inventory {
       throw badArguments(`--out has a cluster that was created with --${name}=${value}`);
     }
   }
-  const backupUrl = textFlag(flags, "backup-url") || inventory.backupUrl;
-  if (backupUrl !== "" && !isBackupUrl(backupUrl)) {
-    throw badArguments(
-      "--backup-url must be file:///DIRECTORY or s3://BUCKET/PREFIX, without credentials",
-    );
-  }
   const names = [...inventory.alternativeNames, ...flags.list("san")].map(parseAlternativeName);
   const port = flags.counter("port") || inventory.port;
-  return { ...inventory, backupUrl, alternativeNames: [...new Set(names)], port };
+  return { ...inventory, alternativeNames: [...new Set(names)], port };
 }
 
 /** Returns the address that `--listen` sets for each new member, by name. */
@@ -64,6 +58,13 @@ export function listenAddresses(
     }
   }
   return addresses;
+}
+
+export function checkBackupUrl(url: string): string {
+  if (isBackupUrl(url)) return url;
+  throw badArguments(
+    "--backup-url must be file:///DIRECTORY or s3://BUCKET/PREFIX, without credentials",
+  );
 }
 
 function isBackupUrl(url: string): boolean {

@@ -116,7 +116,7 @@ function startSteps(out: string, inventory: Inventory, members: readonly Member[
   if (inventory.backupUrl.startsWith("s3:")) {
     const place = inventory.isLocal ? "in this shell" : "in /etc/default/etcd on each host";
     credentials.push({
-      text: `For backups, set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION ${place},\nor add backup-s3-* settings to each ${layout.CONFIG_FILE}.`,
+      text: `For backups, set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION ${place},\nor store backup-s3-* settings with kvorum init --set.`,
       commands: [],
     });
   }
@@ -155,7 +155,7 @@ function checklistStep(out: string, { backupUrl }: Inventory): Step {
     "Run three or five members in separate zones, each with two cores and a disk of at least 500 IOPS.",
     `Keep ${join(out, layout.CA_FOLDER)} off the members' hosts, and schedule the renewal of the certificates.`,
     ...(backupUrl === ""
-      ? [`Turn on backups: add backup-url to each member's ${layout.CONFIG_FILE}, and restart it.`]
+      ? [sh`Turn on backups: kvorum init --out ${out} --set backup-url=URL`]
       : []),
     "Encrypt the backups, keep them at another site, and rehearse a restore.",
     "Give each application all endpoints and deadlines, and consider quotas.",

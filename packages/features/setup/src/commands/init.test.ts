@@ -159,7 +159,7 @@ test("the steps name the ports, do not block, and bring the release's unit", asy
     steps.flatMap(({ commands }) => commands).join(),
     /sudo\) systemctl enable --now --no-block/,
   );
-  assert.match(steps.at(-1)!.text, /checklist.*add backup-url/s);
+  assert.match(steps.at(-1)!.text, /checklist.*--set backup-url/s);
   const unit = readFileSync(`${repositoryRoot}/deploy/archive/etcd.service`, "utf8");
   assert.equal(space.read("no/etcd.service"), unit);
 });

@@ -3,6 +3,7 @@
 import { join, resolve } from "node:path";
 import { badArguments, type Run } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
+import type { Extension } from "@kvorum/server-core/extension";
 import { ClusterDirectory, inventoryText } from "../cluster/cluster-directory.ts";
 import { clientFolder, identityFiles, memberFolder, pkcs12Files } from "../cluster/folders.ts";
 import {
@@ -23,6 +24,7 @@ import { CA_DAYS, expiryDate, lifetimeDays, type Validity, validFor } from "../x
 import { checkCaValidity } from "./ca-source.ts";
 import { listenAddresses, newInventory, withOptions } from "./init-options.ts";
 import { removeMembers, retireFolder, saveMembers } from "./init-remove.ts";
+import { ClusterSettings } from "./init-settings.ts";
 import { daysFlag, defineOfflineRun, pathFlag, textFlag } from "./offline-run.ts";
 import { initSteps, noteMissingPermissions } from "./platform.ts";
 import { type Step, stepLines } from "./steps.ts";
@@ -32,6 +34,7 @@ interface Job {
   readonly out: string;
   readonly validity: Validity;
   readonly batch: FileBatch;
+  readonly extensions: readonly Extension[];
 }
 
 interface Result {
@@ -40,28 +43,62 @@ interface Result {
   readonly steps: readonly Step[];
 }
 
-export const run: Run = defineOfflineRun([0, Infinity], async (session) => {
+const COMPARISON_STEP: Step = {
+  text: "Settings that were edited only on the hosts were not carried over. Run kvorum doctor to find them,\nand store them with kvorum init --set.",
+  commands: [],
+};
+
+export function defineInit(extensions: readonly Extension[]): Run {
+  return defineOfflineRun([0, Infinity], (session) => init(session, extensions));
+}
+
+async function init(session: Session, extensions: readonly Extension[]): Promise<void> {
   const out = pathFlag(session.flags, "out");
-  if (session.flags.isChanged("remove")) return removeMembers(session, out);
+  const hasSettings = ["set", "unset", "backup-url"].some((name) => session.flags.isChanged(name));
+  if (session.flags.isChanged("remove")) {
+    if (hasSettings) throw badArguments("--remove cannot be combined with a change of settings");
+    return removeMembers(session, out);
+  }
   if (session.args.length === 0) {
+    if (hasSettings && ClusterDirectory.exists(out))
+      return changeSettings(session, out, extensions);
     throw badArguments("missing argument\nUsage: kvorum init <name>=<address>... [flags]");
   }
   const validity = validFor(daysFlag(session.flags), session.terminal.wallMs());
   using batch = new FileBatch();
-  const job = { session, out, validity, batch };
+  const job = { session, out, validity, batch, extensions };
   const result = await (ClusterDirectory.exists(out) ? addMembers(job) : createCluster(job));
   session.signal.throwIfAborted();
   batch.commit();
   recordFolders(new ClusterDirectory(out));
   report(job, result);
-});
+}
+
+function changeSettings(session: Session, out: string, extensions: readonly Extension[]): void {
+  const misplaced = ["replace", "san", "listen", "port", "days"].find((name) =>
+    session.flags.isChanged(name),
+  );
+  if (misplaced !== undefined) throw badArguments(`--${misplaced} needs a new member`);
+  const before = withOptions(session.flags, new ClusterDirectory(out).inventory);
+  const settings = new ClusterSettings(session, out, before, extensions);
+  const path = join(out, layout.INVENTORY_FILE);
+  using batch = new FileBatch();
+  const steps = settings.update(batch, before.members);
+  batch.replaceFile(path, inventoryText(settings.inventory));
+  batch.commit();
+  session.print({ directory: out, steps }, [
+    `Stored the settings in ${path}.`,
+    ...stepLines(steps),
+  ]);
+}
 
 async function createCluster(job: Job): Promise<Result> {
   const { session, out, validity, batch } = job;
   if (session.flags.isChanged("replace")) {
     throw badArguments(`--replace needs the cluster's directory as --out, but ${out} has none`);
   }
-  const options = newInventory(session.flags);
+  const settings = new ClusterSettings(session, out, newInventory(session.flags), job.extensions);
+  const options = settings.inventory;
   initSteps.check(out, options);
   const inventory = { ...options, members: parseMembers(session.args, options) };
   const listen = listenAddresses(session.flags, inventory.isLocal, inventory.members);
@@ -81,8 +118,8 @@ async function createCluster(job: Job): Promise<Result> {
       listen: listen.get(member.name) ?? null,
       joining: null,
     };
-    members[member.name] = withInstaller(inventory, {
-      ...(await memberFolder(plan, cas, validity)),
+    members[member.name] = withInstaller(plan, {
+      ...settings.complete(await memberFolder(plan, cas, validity)),
       ...password,
     });
   }
@@ -120,7 +157,7 @@ async function firstClients({ out, validity }: Job, inventory: Inventory, ca: Ca
   return { ...admin, [CLIENTS_FOLDER]: { [API_SERVER]: files } };
 }
 
-async function addMembers({ session, out, validity, batch }: Job): Promise<Result> {
+async function addMembers({ session, out, validity, batch, extensions }: Job): Promise<Result> {
   const cluster = new ClusterDirectory(out);
   initSteps.check(out, cluster.inventory);
   const names = cluster.inventory.members.map(({ name }) => name).join(", ");
@@ -129,7 +166,8 @@ async function addMembers({ session, out, validity, batch }: Job): Promise<Resul
   );
   const joining = planJoin(session, cluster);
   const { via, replaces } = joining;
-  const options = { ...withOptions(session.flags, cluster.inventory), members: via };
+  const settings = new ClusterSettings(session, out, cluster.inventory, extensions);
+  const options = { ...withOptions(session.flags, settings.inventory), members: via };
   const added = parseMembers(session.args, options);
   const inventory = { ...options, members: [...via, ...added] };
   const listen = listenAddresses(session.flags, inventory.isLocal, added);
@@ -148,14 +186,22 @@ async function addMembers({ session, out, validity, batch }: Job): Promise<Resul
     };
     batch.createFolder(
       path,
-      withInstaller(inventory, {
-        ...(await memberFolder(plan, { client: client.ca, peer: peer.ca }, validity)),
+      withInstaller(plan, {
+        ...settings.complete(
+          await memberFolder(plan, { client: client.ca, peer: peer.ca }, validity),
+        ),
         [layout.JOIN_PASSWORD_FILE]: `${generatePassword()}\n`,
       }),
     );
   }
   saveMembers(batch, out, inventory);
-  return { inventory, added, steps: initSteps.joining(out, inventory, added, joining) };
+  const steps = [
+    ...initSteps.joining(out, inventory, added, joining),
+    // A restart while a member is dead or joining could cost the quorum.
+    ...settings.update(batch, via),
+    ...(inventory.isLocal ? [] : [COMPARISON_STEP]),
+  ];
+  return { inventory, added, steps };
 }
 
 function planJoin({ args, flags }: Session, cluster: ClusterDirectory): Joining {

@@ -3,21 +3,21 @@
  * the host may have an earlier release or Go etcd.
  */
 
-import { join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { shellWord } from "@kvorum/base";
-import type { Inventory, Member } from "../cluster/inventory.ts";
+import type { Member } from "../cluster/inventory.ts";
 import * as layout from "../cluster/layout.ts";
 import { bracketed } from "../cluster/names.ts";
+import { type MemberLocation, sharedSettings } from "../cluster/shared-settings.ts";
 import type { Folder } from "../files/file-batch.ts";
+import { UNITS, writableDirectoryCommands } from "./settings-script.ts";
 import { SYSTEMD_UNIT } from "./systemd-unit.ts";
 
 const { CONFIG_FILE, DATA_DIR, INSTALL_DIR, STATE_DIR, UNIT_FILE } = layout;
-const UNITS = "/etc/systemd/system";
 
 /** Adds the systemd unit, and the script that installs it and the folder's files. */
-export function withInstaller({ isLocal, backupUrl }: Inventory, folder: Folder): Folder {
-  if (isLocal) return folder;
+export function withInstaller(location: MemberLocation, folder: Folder): Folder {
+  if (location.inventory.isLocal) return folder;
   const script = `#!/bin/sh
 # Installs this folder in ${INSTALL_DIR}, and its systemd unit. Run it as root on the member's host.
 set -eu
@@ -39,10 +39,10 @@ id etcd > /dev/null 2>&1 || useradd --system --home-dir ${STATE_DIR} --shell /us
 install -d -o etcd -m 700 ${INSTALL_DIR}
 # This includes any file that was added to the folder, such as a CRL.
 for file in *; do
-  case $file in ${layout.INSTALL_SCRIPT} | ${layout.RENEWAL_SCRIPT} | ${layout.KEY_SCRIPT} | ${UNIT_FILE}) continue ;; esac
+  case $file in ${layout.INSTALL_SCRIPT} | ${layout.RENEWAL_SCRIPT} | ${layout.SETTINGS_SCRIPT} | ${layout.KEY_SCRIPT} | ${UNIT_FILE}) continue ;; esac
   install -o etcd -m 600 "./$file" ${INSTALL_DIR}
 done
-${backupDirectoryCommands(backupUrl)}setting=ETCD_CONFIG_FILE=${join(INSTALL_DIR, CONFIG_FILE)}
+${writableDirectoryCommands(sharedSettings(location))}setting=ETCD_CONFIG_FILE=${join(INSTALL_DIR, CONFIG_FILE)}
 grep -qsx $setting /etc/default/etcd || printf '\\n%s\\n' $setting >> /etc/default/etcd
 # Another unit of this name is kept as ${UNIT_FILE}~.
 unit=$(mktemp)
@@ -53,20 +53,6 @@ systemctl daemon-reload
 echo "$report"
 `;
   return { ...folder, [UNIT_FILE]: SYSTEMD_UNIT, [layout.INSTALL_SCRIPT]: script };
-}
-
-/** Returns the lines that make a backup directory writable for the systemd unit. */
-function backupDirectoryCommands(url: string): string {
-  if (!url.startsWith("file:")) return "";
-  const path = resolve(fileURLToPath(url));
-  if (path.startsWith(`${STATE_DIR}/`)) return "";
-  const setting = `ReadWritePaths=${JSON.stringify(path.replaceAll("%", "%%"))}`;
-  return `backups=${shellWord(path)}
-[ -d "$backups" ] || install -d -o etcd -m 700 "$backups"
-runuser -u etcd -- test -w "$backups" || echo "Warning: give the user etcd write access to $backups" >&2
-mkdir -p ${UNITS}/${UNIT_FILE}.d
-printf '%s\\n' '[Service]' ${shellWord(setting)} > ${UNITS}/${UNIT_FILE}.d/backup.conf
-`;
 }
 
 /**

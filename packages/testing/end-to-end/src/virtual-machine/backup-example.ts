@@ -19,7 +19,7 @@ export async function followBackupExample(guests: readonly [Guest, Guest]): Prom
   // Starts from a cluster without backups.
   await onEveryHost(`sudo sed -i /^backup-url:/d /etc/etcd/etcd.conf.yml
     sudo rm /etc/systemd/system/etcd.service.d/backup.conf`);
-  await onEveryHost(step("ReadWritePaths="));
+  await workstation.follow(await workstation.run(step("--set backup-url=")));
   await asAdmin("until etcdctl endpoint health; do sleep 1; done; etcdctl put restored yes");
   assert.match(await asAdmin(step("kvorum backup now")), /Archived a full snapshot/);
   assert.match(await asAdmin(step("snapshot save")), /Snapshot saved/);

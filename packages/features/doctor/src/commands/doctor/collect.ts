@@ -11,6 +11,7 @@ import {
   type MemberEvidence,
   unreachedMember,
 } from "../../evidence/evidence.ts";
+import { readComparedSettings } from "../../evidence/settings.ts";
 import { sampleWrites } from "../../evidence/write-sample.ts";
 import { latestAlarms } from "./alarms.ts";
 import { localCertificates, presentedCertificate } from "./certificates.ts";
@@ -84,6 +85,8 @@ export async function collect(
         after: values,
         skipped: null,
         callers: reading.error === null ? await readCallers(probe.etcd.client) : undefined,
+        settings:
+          reading.error === null ? await readComparedSettings(probe.etcd.client) : undefined,
         certificates: withoutDuplicates([
           ...(await presentedCertificate("server", probe.url, handshake)),
           ...(isRemoteLoopback(peerUrl, given)
