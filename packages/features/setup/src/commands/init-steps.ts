@@ -155,7 +155,7 @@ function checklistStep(out: string, { backupUrl }: Inventory): Step {
     "Run three or five members in separate zones, each with two cores and a disk of at least 500 IOPS.",
     `Keep ${join(out, layout.CA_FOLDER)} off the members' hosts, and schedule the renewal of the certificates.`,
     ...(backupUrl === ""
-      ? [sh`Turn on backups: kvorum init --out ${out} --set backup-url=URL`]
+      ? [sh`Turn on backups: add backup-url with kvorum init --out ${out} --set backup-url=URL`]
       : []),
     "Encrypt the backups, keep them at another site, and rehearse a restore.",
     "Give each application all endpoints and deadlines, and consider quotas.",

@@ -44,7 +44,7 @@ interface Result {
 }
 
 const COMPARISON_STEP: Step = {
-  text: "Settings that were edited only on the hosts were not carried over. Run kvorum doctor to find them,\nand store them with kvorum init --set.",
+  text: "Settings that were edited only on the hosts are not carried over. Store them with kvorum init --set.\nAfter the join, kvorum doctor reports the members that differ.",
   commands: [],
 };
 
@@ -196,10 +196,10 @@ async function addMembers({ session, out, validity, batch, extensions }: Job): P
   }
   saveMembers(batch, out, inventory);
   const steps = [
+    ...(inventory.isLocal ? [] : [COMPARISON_STEP]),
     ...initSteps.joining(out, inventory, added, joining),
     // A restart while a member is dead or joining could cost the quorum.
     ...settings.update(batch, via),
-    ...(inventory.isLocal ? [] : [COMPARISON_STEP]),
   ];
   return { inventory, added, steps };
 }
