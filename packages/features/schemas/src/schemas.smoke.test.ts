@@ -2,10 +2,12 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { addRecord } from "@kvorum/feature-kit/command";
 import { extensions } from "@kvorum/features";
 import { Etcd } from "@kvorum/library";
 import { freePorts, TemporaryDirectory } from "@kvorum/testkit";
 import { clusterFlags, enableAuth, runKvorum, startTestMember } from "@kvorum/testkit/features";
+import { recordOf } from "./rule.ts";
 
 const SCHEMA = "type: object\nproperties:\n  port: {type: integer}\n";
 const [GOOD, BAD] = ['{"port":1}', '{"port":"s3cret"}'];
@@ -165,4 +167,30 @@ test("set waits for every member, and stores nothing if one cannot enforce the s
     /^1 .*not set.*m1 runs Go etcd or an earlier/s,
   );
   assert.match(await other("schema", "list"), /no schemas/);
+});
+
+test("while a member is down, set fails only if it changes the schema", async (t) => {
+  const members = await Promise.all(
+    (await clusterFlags(3)).map((flags) => startTestMember(t, { flags })),
+  );
+  const { kvorum, file } = commands(t, members[0]!.url);
+  assert.match(await kvorum("schema", "set", "app/", file), /^0 /);
+  await members[2]!.server.stop();
+  assert.match(await kvorum("schema", "set", "app/", file), /^0 .*Warning: m2 does not respond/s);
+  assert.match(await kvorum("schema", "set", "other/", file), /^1 .*m2 does not respond/s);
+});
+
+test("an import is validated by another endpoint if the first has no schemas", async (t) => {
+  const flags = await clusterFlags(2);
+  const [current, earlier] = await Promise.all([
+    startTestMember(t, { flags: flags[0]! }),
+    startTestMember(t, { flags: flags[1]!, extensions: [] }),
+  ]);
+  const rule = { prefix: "app/", version: 1, values: "json", schema: { type: "object" } } as const;
+  await addRecord(current.etcd.client, "schemas", recordOf(rule));
+  const { kvorum, write } = commands(t, `${earlier.url},${current.url}`);
+  // The client may start with either endpoint.
+  for (let round = 0; round < 4; round++) {
+    assert.match(await kvorum("import", write("k", "1"), "--as-key=app/k"), /violates the schema/);
+  }
 });

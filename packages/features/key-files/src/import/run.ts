@@ -165,7 +165,7 @@ async function planAndApply(session: Session, source: Source, connection: readon
       "The source has jobs of a queue, which may have finished. To add them again, import it without --prune.",
     );
   const matches = plan.groups.length === 0;
-  const problems = await values.problems(client, plan);
+  const problems = await values.problems(session, client, plan);
   for (const problem of problems.slice(0, LISTED_PROBLEMS)) session.note(`Invalid: ${problem}`);
   if (problems.length > 0 && !flags.bool("check")) {
     session.print({ ...plan.json, problems }, []);

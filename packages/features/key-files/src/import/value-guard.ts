@@ -3,9 +3,11 @@
 import { bytesToText } from "@kvorum/base";
 import type { Client } from "@kvorum/client";
 import {
+  clientPerEndpoint,
   hasValue,
   type Pair,
   type Plan,
+  type Session,
   schemaViolations,
   skipOf,
   transactionsOf,
@@ -38,7 +40,7 @@ export class ValueGuard {
   }
 
   /** Returns one message for each problem. Call it after the observed pairs have been read. */
-  async problems(client: Client, { groups }: Plan<Value>): Promise<string[]> {
+  async problems(session: Session, client: Client, { groups }: Plan<Value>): Promise<string[]> {
     const puts = groups
       .flat()
       .flatMap(({ key, source, bytes }) =>
@@ -47,7 +49,7 @@ export class ValueGuard {
     const batches = transactionsOf(puts, CHECK_REQUEST_BYTES, ({ bytes }) => bytes);
     return [
       ...this.#brokenKeys.map((key) => `"${key}" holds valid JSON, but its file is not valid JSON`),
-      ...(await schemaViolations(client, batches)),
+      ...(await schemaViolations(client, batches, () => clientPerEndpoint(session))),
     ];
   }
 }

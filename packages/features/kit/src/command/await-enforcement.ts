@@ -5,6 +5,7 @@ import { auth, type Client, ClientError, cluster, pause } from "@kvorum/client";
 import { adminMethod } from "../calls/admin-call.ts";
 import { enforcementCall, type MemberEnforcement } from "../records/enforcement.ts";
 import type { RecordKind } from "../records/records.ts";
+import { clientPerEndpoint } from "./endpoint-clients.ts";
 import type { Session } from "./session.ts";
 
 const POLL_MS = 100;
@@ -81,10 +82,4 @@ async function readFromEndpoints(
   }
   if (unable.size === 0) throw failures[0];
   return [...unable].map((name) => ({ name, state: "unable" }));
-}
-
-async function clientPerEndpoint(session: Session): Promise<Client[]> {
-  const { endpoints } = await session.connection();
-  const all = await Promise.all(endpoints.map((one) => session.lazyEtcd({ endpoints: [one] })));
-  return all.map(({ client }) => client);
 }

@@ -48,7 +48,11 @@ export const run = defineRun(
       changed ? `Set the schema of ${prefix}` : `The schema of ${prefix} is unchanged.`,
     ]);
     await noteOpenRecords(session, client, "schemas");
-    if (missing.length > 0)
+    // A member that is down must not fail a CI job that repeats the stored schema.
+    if (!changed && missing.every(({ state }) => state === "unreachable")) {
+      for (const { name, reason } of missing)
+        session.note(`Warning: ${name} ${reason}, so it has not confirmed the schema.`);
+    } else if (missing.length > 0)
       throw failure(
         "the schema is stored, but not every member has confirmed it:",
         ...listed(missing),
