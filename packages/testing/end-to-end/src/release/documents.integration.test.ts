@@ -156,6 +156,13 @@ for (const [page, expected] of [
   });
 }
 
+test("the example of a cluster in Git plans and applies its folder", { skip }, () => {
+  const before = `ip link set lo up; cp -r ${join(repositoryRoot, "examples/cluster-in-git")}/. .`;
+  const after = "etcdctl get settings/shop/prod/checkout/timeoutMs --print-value-only";
+  const printed = runPage({ page: "examples/cluster-in-git/README.md", before, after });
+  assert.match(printed, /^\{ "host": "db2.*"\/port" must be integer.*the plan failed\n5000\n$/ms);
+});
+
 test("the README, the installation page and the tutorial work in order in one shell", {
   skip,
 }, () => {
@@ -284,7 +291,7 @@ test("the security manual's walkthrough of roles, certificates and JWT works", {
     etcd --config-file cluster/m1/etcd.conf.yml 2> m1.log &
     etcdctl --user app:app-secret get app/mode --print-value-only`;
   const printed = runPage({ page: "docs/operate/security.md", before: "ip link set lo up", after });
-  assert.match(printed, /app\/mode\non\ndenied outside app\/\non\n$/);
+  assert.match(printed, /app\/mode\non\ndenied outside app\/\nStored the settings.*\non\n$/s);
 });
 
 test("the checks in docs/operate/upgrading.md work on a cluster from kvorum init", { skip }, () => {

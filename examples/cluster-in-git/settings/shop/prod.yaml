@@ -1,0 +1,3 @@
+currency: EUR
+checkout:
+  timeoutMs: 5000
