@@ -1,11 +1,11 @@
 /** Keeps the administrator's access: the revocation is sent with a key that stays valid. */
 
 import { existsSync } from "node:fs";
+import { shellWord } from "@kvorum/base";
 import { type Client, ClientError } from "@kvorum/client";
 import { CommandError, invalidInput } from "@kvorum/command-kit";
 import { keyIdOf, readRecords, type Session } from "@kvorum/feature-kit/command";
 import type { KnownKey } from "../cluster/key-register.ts";
-import { sh } from "../commands/steps.ts";
 import { keyFileOf, parseChain, readBytes } from "../files/pem-files.ts";
 
 /** Returns the other valid keys of the same user whose private key is in the directory, newest first. */
@@ -53,7 +53,7 @@ export async function connectWithout(
     [
       `nothing was revoked, because this command connects with the key of ${ownKey.path}, which may be the last administrator's.`,
       ...failures,
-      `Connect as another administrator, or first run: ${sh`kvorum cert issue ${ownKey.name} --new-key`}`,
+      `Connect as another administrator, or first run: kvorum cert issue ${shellWord(ownKey.name)} --new-key`,
     ].join("\n"),
   );
 }

@@ -2,14 +2,13 @@
 
 import { existsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { quoteText } from "@kvorum/base";
+import { quoteText, shellWord } from "@kvorum/base";
 import { badArguments, invalidInput } from "@kvorum/command-kit";
 import { keyIdOf } from "@kvorum/feature-kit/command";
 import { namesOf } from "../check/report.ts";
 import { ClusterDirectory, certificateFilesIn } from "../cluster/cluster-directory.ts";
 import { holderOf, type KnownKey } from "../cluster/key-register.ts";
 import { isName } from "../cluster/names.ts";
-import { sh } from "../commands/steps.ts";
 import { expecting, readCertificates } from "../files/pem-files.ts";
 import { isCa } from "../x509/ca.ts";
 
@@ -39,7 +38,7 @@ function keysOfName(name: string, named: readonly KnownKey[]): readonly KnownKey
     namesOf(latest).length > 0 ? dirname(path) : keyId,
   );
   if (new Set(groups).size === 1) return keys;
-  const commands = keys.map(({ path }) => `  ${sh`kvorum cert revoke ${path}`}`);
+  const commands = keys.map(({ path }) => `  kvorum cert revoke ${shellWord(path)}`);
   throw badArguments(
     [`${name} has several keys, so name the file of each one to revoke:`, ...commands].join("\n"),
   );
