@@ -20,8 +20,12 @@ export function withBodyParameters(route: Route, queryString: string, body: Buff
   const { query: declared, rejectsInBody = [] } = route;
   const isStrict = rejectsInBody === "unknown";
   const given = new Map<string, string[]>();
-  for (const [name, value] of bodyFields(body)) {
+  const names = [...Object.keys(declared), ...(isStrict ? [] : rejectsInBody)];
+  const spelled = new Map(names.map((name) => [name.toLowerCase(), name]));
+  for (const [field, value] of bodyFields(body, names)) {
     if (value === null) continue;
+    // Go and .NET capitalize field names. A deletion rejects them like all other content.
+    const name = isStrict ? field : (spelled.get(field.toLowerCase()) ?? field);
     if (Object.hasOwn(declared, name)) {
       const parameter = declared[name]!;
       if (isUnset(value, parameter, isStrict)) continue;

@@ -84,3 +84,17 @@ test("the body may hold the variable that replaces the end of the path", () => {
   assert.deepEqual(match.bind(Buffer.from("key=a")).variables, [Buffer.from("a")]);
   assert.throws(() => match.bind(Buffer.alloc(0)), /the key is missing or empty/);
 });
+
+test("the case of a field's name is ignored, except in a deletion", () => {
+  assert.equal(bind('{"TTL":5,"DryRun":true}'), "ttl=5&dryRun=true");
+  assert.throws(() => bind("Ttl=6", "ttl=5"), /ttl has different values/);
+  assert.throws(() => bind('{"Token":7}', "", { rejectsInBody: ["token"] }), /"token"/);
+  assert.throws(() => bind('{"Prefix":"a"}', "", strict), /"Prefix"/);
+});
+
+test("malformed JSON is rejected if it has a parameter, and is otherwise ignored", () => {
+  const bodies = ['{"ttl":5', "'{ttl:5}'", "{'a': 1, 'TTL': 5}", '{\\"ttl\\":5}', '{"ttl":5,}'];
+  for (const body of bodies) assert.throws(() => bind(body), /not valid JSON/, body);
+  for (const body of ['{"note":"a "ttl" of 5"}', "{'maxttl': 5}", "note={ttl:5}"])
+    assert.equal(bind(body), "", body);
+});
