@@ -204,3 +204,12 @@ for (const seed of testSeeds("1-20")) {
     }
   });
 }
+
+test("toJSON() of an entry returns a circular value as it is", async () => {
+  const { store } = connect();
+  const tree: Record<string, unknown> = {};
+  tree["parent"] = tree;
+  await store.put("k", "");
+  const trees = store.values({ encode: () => new Uint8Array(), decode: () => tree });
+  assert.equal(((await trees.entry("k"))!.toJSON() as { value: unknown }).value, tree);
+});
