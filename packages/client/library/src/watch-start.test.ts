@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { CallFailure } from "@kvorum/client";
 import { Topic } from "./recipes/topic.ts";
 import type { Store } from "./store.ts";
 import { SmallEtcd } from "./testing/small-etcd.ts";
@@ -52,4 +53,60 @@ test("a watch stops while its read is pending, if its signal is aborted", async 
   await etcd.time.advanceSettled(0);
   stop.abort();
   assert.equal((await next).done, true);
+});
+
+test("an aborted watch cancels its read, unless another watch needs it", async () => {
+  const etcd = new SmallEtcd();
+  etcd.silent.add("a:1");
+  const { store, client } = etcd.connect();
+  let isPending = true;
+  client.observeCalls((_path, _request, read) => void read.catch(() => (isPending = false)));
+  const stops = [new AbortController(), new AbortController()];
+  const watches = stops.map(({ signal }) => store.watch("k", { signal }));
+  for (const [index, watch] of watches.entries()) {
+    await etcd.time.advanceSettled(0);
+    assert.equal(isPending, true);
+    stops[index]!.abort();
+    await watch.revisions().next();
+  }
+  await etcd.time.advanceSettled(0);
+  assert.equal(isPending, false);
+});
+
+test("a watch whose reads fail during an outage reports the client's next write", async () => {
+  const etcd = new SmallEtcd();
+  const { store } = etcd.connect();
+  etcd.onCall = (method) => {
+    if (method !== "Put") throw new CallFailure({ status: 14, message: "down", isSent: true });
+  };
+  const first = firstRevision(store.watch("k"));
+  for (let step = 0; step < 100; step++) await etcd.time.advanceSettled(100);
+  const { revision } = await store.put("k", "new");
+  etcd.onCall = () => {};
+  for (let step = 0; step < 10; step++) await etcd.time.advanceSettled(100);
+  await store.put("k", "newer");
+  assert.equal(await first, revision);
+});
+
+test("a second iteration does not repeat the changes of the first", async () => {
+  const etcd = new SmallEtcd();
+  const { store } = etcd.connect();
+  const watch = store.watch("k");
+  const { revision } = await store.put("k", "new");
+  assert.equal(await firstRevision(watch), revision);
+  const second = firstRevision(watch);
+  await etcd.time.advanceSettled(0);
+  await store.put("k", "newer");
+  assert.equal(await second, revision + 1);
+});
+
+test("a watch fails if the store was restored before its iteration", async () => {
+  const [etcd, restored] = [new SmallEtcd(), new SmallEtcd()];
+  const { store, client } = etcd.connect();
+  const other = restored.connect().client;
+  await store.put("k", "old");
+  const watch = store.watch("k");
+  await etcd.time.advanceSettled(0);
+  Object.assign(client, { unary: other.unary.bind(other), stream: other.stream.bind(other) });
+  await assert.rejects(firstRevision(watch), { name: "CompactedError", message: /went back/ });
 });

@@ -64,6 +64,7 @@ export {
 export { referencedTimers, referencedTimers as systemTimers, systemClock } from "./system-ports.ts";
 export type { ClientStream } from "./typed-stream.ts";
 export {
+  isTemporary,
   type Watch,
   WatchConnection,
   type WatchConnectionOptions,

@@ -460,3 +460,18 @@ test("reset() resolves once the catalog has a checker again", async () => {
     assert.equal(await client.count({ prefix: "kvorum/catalog/checkers/" }), 1);
   }
 });
+
+scenario("a revocation adds no earlier change to a new watch, and hides none", async (etcd) => {
+  for (const last of ["put", "delete", "leased put"]) {
+    const lease = await etcd.lease(60);
+    await etcd.put("k", "old", last === "leased put" ? { lease } : {});
+    if (last === "delete") await etcd.delete("k");
+    const watch = etcd.watch("k");
+    await lease.release();
+    const { revision } = await etcd.put("k", "new");
+    for await (const change of watch) {
+      assert.equal(change.revision, last === "leased put" ? revision - 1 : revision, last);
+      break;
+    }
+  }
+});
