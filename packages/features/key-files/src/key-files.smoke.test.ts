@@ -289,7 +289,7 @@ test("an invalid source or flag prevents every write", async (t) => {
     ["- --as-key a/k", "", /standard input is empty.*import an empty file/],
     ["- --as-key=", "1", /needs a name/],
     ["- --as-key b --flatten", "1", /cannot be combined/],
-    [`${dirname(large)} --flatten`, "", /is not a YAML or JSON file/],
+    [`${dirname(save("plain/note", "a"))} --flatten`, "", /is not a YAML or JSON file/],
     ["- --strip-prefix b/", "b/c: 1\nd: 1", /"d" does not start with/],
     ["- --strip-prefix b", "b: 1", /would be empty/],
     [`${huge}-missing`, "", /no such file/],
