@@ -48,3 +48,9 @@ test("errorFromStatus() reports that an unsent operation did not happen", () => 
     "may have happened",
   );
 });
+
+test("errorFromStatus() reports that a write with an invalid argument did not happen", () => {
+  const description = 'the value of "db/a" violates the schema of "db/": it is not valid JSON';
+  const error = errorFromStatus({ status: GrpcStatus.InvalidArgument, description, isSent: true });
+  assert.deepEqual([error.code, error.outcome], ["Other", "did not happen"]);
+});

@@ -92,11 +92,13 @@ export function errorFromStatus(options: {
   const { status, description } = options;
   const code = codesByText.get(description) ?? "Other";
   const isPlain = code !== "Other" && description.startsWith("etcdserver: ") && !UNMAPPED.has(code);
-  const outcome = !options.isSent
-    ? "did not happen"
-    : code === "Other"
-      ? "may have happened"
-      : errorTable[code].outcome;
+  // Only a server's validation returns InvalidArgument, as for a value that violates a schema.
+  const outcome =
+    !options.isSent || (code === "Other" && status === GrpcStatus.InvalidArgument)
+      ? "did not happen"
+      : code === "Other"
+        ? "may have happened"
+        : errorTable[code].outcome;
   return new ClientError({
     code,
     status,

@@ -38,7 +38,7 @@ test("a value that violates a schema is rejected on every API, whatever its size
     assert.match(await kvorum("schema", "set", prefix, file), /^0 .*any client can change/s);
   await etcd.raw.kv.deleteRange({ key: Buffer.of(0), rangeEnd: Buffer.of(0) });
 
-  const rejection = { status: 3, message: VIOLATION };
+  const rejection = { status: 3, message: VIOLATION, outcome: "did not happen" };
   for (const padding of [0, 100_000]) {
     await etcd.put("app/k", GOOD.padEnd(padding));
     await assert.rejects(etcd.put("app/k", BAD.padEnd(padding)), rejection);
