@@ -1,6 +1,8 @@
 /** Tests a gRPC proxy process in front of a member that has authentication enabled. */
 
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import {
@@ -9,6 +11,7 @@ import {
   MemberProcess,
   PeerProcess,
   repositoryRoot,
+  TemporaryDirectory,
 } from "@kvorum/testkit";
 
 const ROOT = { name: "root", password: "pw" };
@@ -89,4 +92,28 @@ test("the JSON gateway serves no anonymous caller, web page or metrics port", as
     403,
   );
   assert.equal((await post(ports.metrics, "kv/range", cached, root)).status, 404);
+});
+
+test("an import is validated within the namespace, and commands that check the members refuse", (t) => {
+  const directory = TemporaryDirectory.create({ name: "proxy" });
+  t.after(() => directory.remove());
+  const kvorum = (port: number, ...words: string[]) => {
+    const connection = [`--endpoints=127.0.0.1:${port}`, `--user=${ROOT.name}:${ROOT.password}`];
+    const { status, stdout, stderr } = spawnSync(
+      join(repositoryRoot, "bin", "kvorum"),
+      [...words, ...connection],
+      { cwd: directory.path, encoding: "utf8" },
+    );
+    return `${status} ${stdout}${stderr}`;
+  };
+  writeFileSync(join(directory.path, "schema.json"), '{"type":"object"}');
+  writeFileSync(join(directory.path, "keys.json"), '{"db/a":"1"}');
+  assert.match(kvorum(ports.member, "schema", "set", "team/db/", "schema.json"), /^0 /);
+  assert.match(kvorum(ports.proxy, "import", "keys.json"), /^[^0].*"team\/db\/a" violates/s);
+  assert.match(kvorum(ports.proxy, "schema", "set", "db/", "schema.json"), /^1 .*is a gRPC proxy/s);
+  assert.match(kvorum(ports.member, "init", "--local", "a"), /^0 /);
+  assert.match(
+    kvorum(ports.proxy, "cert", "revoke", "a"),
+    /^3 .*nothing was revoked, because a gRPC proxy/s,
+  );
 });

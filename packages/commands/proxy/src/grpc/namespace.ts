@@ -3,8 +3,18 @@
  * from every key in responses. Without a prefix, messages are unchanged.
  */
 
-import { concatBytes, EMPTY_BYTES, equalBytes, prefixEnd } from "@kvorum/base";
+import {
+  bytesToUtf8,
+  concatBytes,
+  EMPTY_BYTES,
+  equalBytes,
+  prefixEnd,
+  utf8ToBytes,
+} from "@kvorum/base";
 import { type MessageDescriptor, etcdserverpb as pb, v3electionpb, v3lockpb } from "@kvorum/proto";
+
+/** Validates values against the cluster's schemas. Its messages are JSON. */
+export const SCHEMA_CHECK_PATH = "/kvorum.Schemas/Check";
 
 type Transform = (bytes: Uint8Array) => Uint8Array;
 
@@ -107,7 +117,15 @@ export class Namespace {
       passage("Resign", addToLeader, null),
       passage("Leader", addToName, ({ kv }: v3electionpb.LeaderResponse) => strip(kv)),
       passage("Observe", addToName, ({ kv }: v3electionpb.LeaderResponse) => strip(kv)),
+      [SCHEMA_CHECK_PATH, { request: this.#schemaCheck.bind(this), response: (bytes) => bytes }],
     ]);
+  }
+
+  #schemaCheck(bytes: Uint8Array): Uint8Array {
+    const request = JSON.parse(bytesToUtf8(bytes)) as { entries: { keyBase64: string }[] };
+    for (const entry of request.entries)
+      entry.keyBase64 = this.#addToKey(Uint8Array.fromBase64(entry.keyBase64)).toBase64();
+    return utf8ToBytes(JSON.stringify(request));
   }
 
   #strip(kv: WithKey | null): void {

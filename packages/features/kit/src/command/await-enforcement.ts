@@ -16,6 +16,14 @@ const REASONS = {
   unable: "runs Go etcd or an earlier release of Kvorum",
   unreachable: "does not respond",
 };
+const PROXY_REASON = "is a gRPC proxy, which hides the members. Set --endpoints to the members.";
+
+type Report = MemberEnforcement & { readonly reason?: string };
+
+/** A gRPC proxy lists the proxies as the members, without peer URLs. */
+export const isProxyList = (
+  members: readonly { readonly peerURLs: readonly string[] }[],
+): boolean => members.length > 0 && members.every(({ peerURLs }) => peerURLs.length === 0);
 
 /** Returns the members that do not enforce the current records, after a wait for those that are behind. */
 export async function nonEnforcingMembers(
@@ -25,12 +33,12 @@ export async function nonEnforcingMembers(
 ): Promise<(MemberEnforcement & { readonly reason: string })[]> {
   let others: Client[] | undefined;
   for (let polls = 1; ; polls++) {
-    const members =
+    const members: Report[] =
       (await readEnforcement(client, kind)) ??
       (await readFromEndpoints([client, ...(others ??= await clientPerEndpoint(session))], kind));
     if (polls === MAX_POLLS || members.every(({ state }) => state !== "behind")) {
-      return members.flatMap(({ name, state }) =>
-        state === "enforcing" ? [] : [{ name, state, reason: REASONS[state] }],
+      return members.flatMap(({ name, state, reason }) =>
+        state === "enforcing" ? [] : [{ name, state, reason: reason ?? REASONS[state] }],
       );
     }
     await pause(POLL_MS, session.signal);
@@ -62,11 +70,8 @@ async function readEnforcement(
 }
 
 /** Requests the report from each endpoint. If none has it, names the members behind the endpoints. */
-async function readFromEndpoints(
-  clients: readonly Client[],
-  kind: RecordKind,
-): Promise<MemberEnforcement[]> {
-  const unable = new Set<string>();
+async function readFromEndpoints(clients: readonly Client[], kind: RecordKind): Promise<Report[]> {
+  const unable = new Map<string, string>();
   const failures: ClientError[] = [];
   for (const client of clients) {
     try {
@@ -74,12 +79,13 @@ async function readFromEndpoints(
       if (report !== null) return report;
       const { header, members } = await client.unary(cluster.memberList, {});
       const id = header?.memberId ?? 0n;
-      unable.add(members.find(({ ID }) => ID === id)?.name || id.toString(16));
+      const name = members.find(({ ID }) => ID === id)?.name || id.toString(16);
+      unable.set(name, isProxyList(members) ? PROXY_REASON : REASONS.unable);
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       failures.push(error);
     }
   }
   if (unable.size === 0) throw failures[0];
-  return [...unable].map((name) => ({ name, state: "unable" }));
+  return [...unable].map(([name, reason]) => ({ name, state: "unable", reason }));
 }

@@ -12,7 +12,7 @@ export {
 } from "../records/revocations.ts";
 export { schemaViolations } from "../records/schema-check.ts";
 export { offerOrApply } from "./apply-plan.ts";
-export { nonEnforcingMembers, noteOpenRecords } from "./await-enforcement.ts";
+export { isProxyList, nonEnforcingMembers, noteOpenRecords } from "./await-enforcement.ts";
 export { commandLine, connectionWords, suggest } from "./command-line.ts";
 export { clientPerEndpoint } from "./endpoint-clients.ts";
 export { diffLines } from "./line-diff.ts";

@@ -56,7 +56,7 @@ async function checkOn(
     if (batches.length === 0 || !(await check([])).hasSchemas) return [];
     for (const batch of batches) violations.push(...(await check(batch)).violations);
   } catch (error) {
-    // Go etcd, 0.13.0 and the gRPC proxy lack the method.
+    // Go etcd and 0.13.0 lack the method.
     if (!(error instanceof ClientError && error.status === GrpcStatus.Unimplemented)) throw error;
     return null;
   }

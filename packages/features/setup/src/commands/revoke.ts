@@ -5,6 +5,7 @@ import { cluster } from "@kvorum/client";
 import { CommandError, ExitCode, invalidInput, type Run } from "@kvorum/command-kit";
 import {
   addRecord,
+  isProxyList,
   nonEnforcingMembers,
   noteOpenRecords,
   readRecords,
@@ -32,6 +33,11 @@ export const run: Run = defineOfflineRun([1, Infinity], async (session) => {
   // This read needs the root role and a quorum, so a command that lacks either changes no file.
   const stored = await readRecords(client, "revocations");
   const { members } = await client.unary(cluster.memberList, { linearizable: true });
+  if (isProxyList(members)) {
+    throw invalidInput(
+      "nothing was revoked, because a gRPC proxy hides which keys the members use. Set --endpoints to the members.",
+    );
+  }
   if (directory !== null && !(await isDirectoryOf(session, directory, members))) {
     if (keys.some((key) => known!.includes(key))) {
       throw invalidInput(
