@@ -37,7 +37,7 @@ test("an extension's flag can be set by argument, environment variable or config
   for (const source of [
     { flags: ["--probe-interval", "5s"] },
     { environment: { ETCD_PROBE_INTERVAL: "5s" } },
-    { flags: ["--config-file=etcd.yml"], file: "probe-interval: 5s\n" },
+    { flags: ["--config-file=etcd.yml"], file: "probe-interval: 5s\nbcrypt-cost: 4\n" },
   ]) {
     const { decision, output } = decide({ ...source, extensions: [withFlag] });
     assert.ok(decision.action === "start", output.join(""));

@@ -16,7 +16,9 @@ callers: [{user: root, writes-per-second: 0.001}]`;
 test("quotas, rate limits and the audit log count a call once if it is proposed again", async (t) => {
   const directory = TemporaryDirectory.create({ name: "reproposed" });
   const path = join(directory.path, "audit.log");
-  const { etcd, url, http } = await startLimitedMember(t, LIMITS, [`--audit-log-path=${path}`]);
+  // With Consul's API, each new role would also write a key.
+  const flags = [`--audit-log-path=${path}`, "--listen-consul-urls="];
+  const { etcd, url, http } = await startLimitedMember(t, LIMITS, flags);
   t.after(() => directory.remove());
   await enableAuth(etcd);
   using root = new Etcd({ endpoints: url, user: "root", password: "pw" });

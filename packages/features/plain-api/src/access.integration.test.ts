@@ -92,7 +92,7 @@ test("a restricted user sees and changes only what their roles allow", async (t)
     assert.deepEqual((await send("GET /me")).json, {
       authEnabled: true,
       readOnly: false,
-      features: ["doctor"],
+      features: ["schemas", "doctor"],
       user: "alice",
       isRoot: false,
       roles: ["alice"],

@@ -111,6 +111,7 @@ test("an import is validated within the namespace, and commands that check the m
   assert.match(kvorum(ports.member, "schema", "set", "team/db/", "schema.json"), /^0 /);
   assert.match(kvorum(ports.proxy, "import", "keys.json"), /^[^0].*"team\/db\/a" violates/s);
   assert.match(kvorum(ports.proxy, "schema", "set", "db/", "schema.json"), /^1 .*is a gRPC proxy/s);
+  assert.match(kvorum(ports.proxy, "schema", "check"), /^1 .*is a gRPC proxy/s);
   assert.match(kvorum(ports.member, "init", "--local", "a"), /^0 /);
   assert.match(
     kvorum(ports.proxy, "cert", "revoke", "a"),

@@ -1,7 +1,8 @@
 /** `kvorum schema check` */
 
+import { cluster } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
-import { defineRun, readRecords } from "@kvorum/feature-kit/command";
+import { defineRun, isProxyList, readRecords } from "@kvorum/feature-kit/command";
 import { currentRules, type Rule } from "../rule.ts";
 import { ruleOfArguments } from "./schema-file.ts";
 import { checkStored, findingsText } from "./stored-values.ts";
@@ -13,6 +14,12 @@ export const run = defineRun(
       throw badArguments("--values needs a file");
     const given = path === undefined ? null : [ruleOfArguments(session)];
     const { client } = await session.etcd();
+    // A proxy's namespace would hide the keys that the stored prefixes name.
+    if (given === null && isProxyList((await client.unary(cluster.memberList, {})).members))
+      throw new CommandError(
+        ExitCode.Error,
+        "the endpoint is a gRPC proxy; set --endpoints to the members",
+      );
     const rules: Rule[] = given ?? currentRules(await readRecords(client, "schemas"));
     if (
       scope !== "" &&
