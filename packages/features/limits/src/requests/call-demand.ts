@@ -1,6 +1,7 @@
 /** The demands of gRPC calls. Keep-alives, health checks and administration have none. */
 
 import { bytesToLatin1, concatBytes } from "@kvorum/base";
+import { SCHEMA_CHECK_CALL } from "@kvorum/feature-kit";
 import { DecodeError, type Init, etcdserverpb as pb, v3electionpb, v3lockpb } from "@kvorum/proto";
 import type { TxnPreview } from "@kvorum/store";
 import { type Demand, demand, READ, RELEASE, WRITE } from "./demand.ts";
@@ -45,6 +46,7 @@ const demands = new Map<string, (message: Uint8Array, store: StoreView) => Deman
   ["/v3electionpb.Election/Resign", resign],
   ["/v3electionpb.Election/Leader", leader],
   [OBSERVE, leader],
+  [SCHEMA_CHECK_CALL, () => READ],
 ]);
 
 /** Returns the demand of one request message of a gRPC method. */

@@ -41,8 +41,8 @@ exec unshare --cgroup --mount --pid --fork --kill-child --mount-proc --net --uts
 const LIMIT_MS = 1_800_000;
 
 /**
- * Isolates everything that systemd reads or changes, then execs systemd. $1 is the checkout and $2
- * a work directory.
+ * Isolates everything that systemd reads or changes, then execs systemd. $1 is the checkout, $2
+ * a work directory, and $3 the Node.js executable, which the mounts may hide.
  */
 const BOOT = `
 ip link set lo up
@@ -52,6 +52,8 @@ mkdir ${HIERARCHIES.join(" ")}
 mount -t cgroup -o none,name=systemd none ${HIERARCHIES[0]}
 mount -t cgroup2 none ${HIERARCHIES[1]}
 mount --bind "$2" /mnt
+touch /mnt/node
+mount --bind "$3" /mnt/node
 mount --bind "$1" /opt
 cp /etc/passwd /etc/group /mnt
 echo 'etcd:x:4321:4321::/var/lib/etcd:/usr/sbin/nologin' >> /mnt/passwd
@@ -63,6 +65,8 @@ for folder in /run /var/lib /usr/local/bin $units $units-generators /etc/systemd
   mount -t tmpfs none $folder
 done
 ln -s /opt/bin/etcd /opt/bin/etcdctl /usr/local/bin/
+touch /usr/local/bin/node
+mount --bind /mnt/node /usr/local/bin/node
 cp /opt/deploy/archive/etcd.service /mnt/session.service $units
 for name in sysinit basic shutdown multi-user network-online; do
   printf '[Unit]\\nDefaultDependencies=no\\n' > $units/$name.target
@@ -106,7 +110,7 @@ test("the release's unit starts, pings the watchdog and stops under systemd", { 
   const branch = basename(directory.path);
   const { stdout, stderr } = spawnSync(
     "sh",
-    ["-ec", ENTER, "sh", branch, BOOT, repositoryRoot, directory.path],
+    ["-ec", ENTER, "sh", branch, BOOT, repositoryRoot, directory.path, process.execPath],
     { encoding: "utf8", timeout: LIMIT_MS, killSignal: "SIGKILL" },
   );
   const branches = HIERARCHIES.map((path) => join(path, branch));

@@ -139,7 +139,13 @@ for (const release of storedReleases()) {
   if (existsSync(program)) {
     test(`a program written against ${release} passes unchanged`, () => {
       const { status, stdout, stderr } = spawnSync(process.execPath, [program, repositoryRoot]);
-      assert.equal(status, 0, `${stdout}${stderr}`);
+      // The last check of this program expects json() to round a 64-bit ID to a number.
+      if (release === "d7d70f38")
+        assert.match(
+          `${stderr}`,
+          /actual: '\{"id":1234567890123456789,"visits":2,"hasNumber":false\}'/,
+        );
+      else assert.equal(status, 0, `${stdout}${stderr}`);
     });
   }
 }

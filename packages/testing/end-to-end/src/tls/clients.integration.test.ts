@@ -149,7 +149,9 @@ test("curl reaches health and the gateway over HTTP/1.1 and HTTP/2", { skip }, a
 test("grpc-js works over TLS, and only with a certificate", { skip }, async () => {
   const ca = readFileSync(authority.cert);
   const range = (credentials: grpc.ChannelCredentials): Promise<Buffer> => {
-    const channel = new grpc.Client(`127.0.0.1:${strict.securePort}`, credentials);
+    // grpc-js would send the IP address as the server name, which Node.js rejects.
+    const options = { "grpc.ssl_target_name_override": "localhost" };
+    const channel = new grpc.Client(`127.0.0.1:${strict.securePort}`, credentials, options);
     const request = Buffer.from(
       etcdserverpb.encodeRangeRequest({ key: utf8ToBytes("a"), limit: 1 }),
     );

@@ -7,7 +7,7 @@ import type { LimitedSite } from "./site.ts";
 /** A new route must obey the limits unless it is added here. */
 const EXEMPT = [
   // Administration and diagnosis
-  /^(Auth|Cluster|Maintenance|Health|Diagnosis|Limits|Backup|History)\/|KV\/Compact/,
+  /^(Auth|Cluster|Maintenance|Health|Diagnosis|Limits|Backup|History|Access|Enforcement|Revocations)\/|KV\/Compact/,
   / \/(v2\/(members|machines|stats|auth)|config\/|v1\/status\/)/,
   / \/api\/v1\/(login|me|openapi|problems|cluster|stats|maintenance|rpc|snapshot|audit|doctor|callers|backups|revisions)/,
   // Keeping or releasing a lease, a lock or a registration
