@@ -75,8 +75,12 @@ export function writeInstallation({ folder, tarball, arch, work }) {
 function lockedDependencies(manifest, lock) {
   const found = new Map([["", manifest]]);
   // Iterating over a Map also visits the entries that are added during the loop.
-  for (const [path, { dependencies, optionalDependencies }] of found) {
-    for (const name of Object.keys({ ...dependencies, ...optionalDependencies })) {
+  for (const [path, { dependencies, optionalDependencies, peerDependencies }] of found) {
+    for (const name of Object.keys({
+      ...dependencies,
+      ...optionalDependencies,
+      ...peerDependencies,
+    })) {
       const parents = path.split("/node_modules/");
       const nested = parents.map((_, i) => parents.slice(0, i + 1).join("/node_modules/"));
       const match = [...nested.reverse().map((parent) => `${parent}/`), ""]

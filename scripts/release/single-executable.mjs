@@ -12,9 +12,6 @@ import { root } from "../workspaces.mjs";
 const require = createRequire(import.meta.url);
 const { BUILD_FILE } = require("./executable/runtime-files.cjs");
 
-/** The marker in the Node.js binary that postject flips. It is documented by Node.js. */
-const SEA_FUSE = "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2";
-
 /**
  * The V8 flags of bin/etcd. They apply to all commands, which share the executable. Built-in flags
  * cannot be overridden, so the size limit of the young generation is omitted. V8's default is the
@@ -54,7 +51,8 @@ export function writeExecutable({ path, lib, arch, work }) {
   const assets = Object.fromEntries(manifest.files.map((one) => [`files/${one}`, join(lib, one)]));
   const config = {
     main: "main.cjs",
-    output: "sea.blob",
+    executable: join(fetchNode(arch, work), "bin/node"),
+    output: path,
     disableExperimentalSEAWarning: true,
     execArgv: nodeFlags(),
     assets: { manifest: "manifest.json", ...assets },
@@ -62,10 +60,6 @@ export function writeExecutable({ path, lib, arch, work }) {
   writeFileSync(join(work, "sea.json"), JSON.stringify(config));
   // The blob depends on the version of Node.js that writes it, but not on the architecture.
   const hostNode = join(fetchNode(process.arch, work), "bin/node");
-  output(hostNode, ["--experimental-sea-config", "sea.json"], { cwd: work });
-
-  writeFileSync(path, readFileSync(join(fetchNode(arch, work), "bin/node")));
-  const injection = [path, "NODE_SEA_BLOB", join(work, "sea.blob"), "--sentinel-fuse", SEA_FUSE];
-  output(process.execPath, [join(root, "node_modules/postject/dist/cli.js"), ...injection]);
+  output(hostNode, ["--build-sea", "sea.json"], { cwd: work });
   chmodSync(path, 0o755);
 }
