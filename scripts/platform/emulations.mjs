@@ -4,7 +4,7 @@
 // - `start(project)` returns the command that runs Node.js on the platform.
 // - `stop(project)` stops the processes that remain.
 
-import { copyFileSync } from "node:fs";
+import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { wine } from "./wine.mjs";
 
@@ -12,7 +12,12 @@ const macos = {
   start(project) {
     const preload = join(project, "macos-preload.cjs");
     copyFileSync(new URL("macos-preload.cjs", import.meta.url), preload);
-    const script = 'mount -t tmpfs none /sys; mount -t tmpfs none /proc; exec "$@"';
+    // On macOS, ps works without /proc.
+    const ps = join(project, "ps");
+    copyFileSync("/bin/ps", `${ps}.real`);
+    const withProc = `exec unshare --mount sh -ec 'mount -t proc none /proc; exec "$@"' sh`;
+    writeFileSync(ps, `#!/bin/sh\n${withProc} "${ps}.real" "$@"\n`, { mode: 0o755 });
+    const script = `mount -t tmpfs none /sys; mount -t tmpfs none /proc; mount --bind "${ps}" /bin/ps; exec "$@"`;
     const variable = `NODE_OPTIONS=--require ${JSON.stringify(preload)}`;
     return ["unshare", "--mount", "sh", "-ec", script, "sh", "env", variable, process.execPath];
   },
