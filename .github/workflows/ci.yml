@@ -46,6 +46,12 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: packages/testing/testkit/peers/go-etcd/go.mod
+      # The drills build Java clients.
+      - uses: actions/setup-java@v5
+        if: matrix.part == 'drills'
+        with:
+          distribution: temurin
+          java-version: 25
       - run: bash .ci/run ${{ matrix.part }}
 
   platform:
