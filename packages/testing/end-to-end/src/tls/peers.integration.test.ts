@@ -138,7 +138,7 @@ test("three Kvorum members form a cluster with mutual TLS and an allowed CN", {
   await exercise(members);
   const outcome = await sendRequest(members[0]!.member, otherPair);
   assert.equal(outcome, "refused");
-  assert.match(members[0]!.member.output, /client certificate authentication failed/);
+  await logged(members[0]!.member, /client certificate authentication failed/);
   assert.equal(await sendRequest(members[0]!.member, memberPair), "answered");
   assert.equal(await sendRequest(members[0]!.member, null), "refused");
 });
@@ -160,7 +160,7 @@ for (const [index, kind] of [
     const rejection = /certificate is valid for 10\.99\.0\.1, not 127\.0\.0\.1/;
     for (const { member } of inside) {
       await logged(member, rejection);
-      assert.match(member.output, /"msg":"rejected connection[^\n]*10\.99\.0\.1/);
+      await logged(member, /"msg":"rejected connection[^\n]*10\.99\.0\.1/);
     }
   });
 }
