@@ -1,16 +1,13 @@
 import type { NodeReport } from "@kvorum/catalog";
-import { nodeDrainKey } from "@kvorum/catalog/keys";
 import { Server } from "lucide";
 import { usePolled } from "../../api/hooks.ts";
-import { canWrite } from "../../api/session.ts";
-import { visible } from "../../text/visible.ts";
-import { Button } from "../../ui/button.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-import { MAX_ROWS, matches, REFRESH_MS, segment, severity } from "./catalog.ts";
-import { drain, MoreRows, Reasons, resume, StateBadge } from "./parts.tsx";
+import { MAX_ROWS, matches, REFRESH_MS, severity } from "./catalog.ts";
+import { MoreRows, Reasons, StateBadge } from "./parts.tsx";
+import { NodeAction } from "./service-dialogs.tsx";
 
 function reasonsOf(node: NodeReport): string[] {
   const failing = node.checks
@@ -27,23 +24,7 @@ export function NodeList({ filter }: { filter: string }) {
       <Reasons reasons={reasonsOf(node)} />
     </>
   );
-  const action = (node: NodeReport) => {
-    if (!canWrite(nodeDrainKey(node.name))) return null;
-    const path = `nodes/${segment(node.name)}`;
-    const target = {
-      path,
-      name: node.name,
-      effect: "the instances on this node",
-      onDone: nodes.reload,
-    };
-    const [verb, run] =
-      node.drain === null ? (["Drain", drain] as const) : (["Resume", resume] as const);
-    return (
-      <Button isSmall label={`${verb} ${visible(node.name)}`} onClick={() => run(target)}>
-        {verb}
-      </Button>
-    );
-  };
+  const action = (node: NodeReport) => <NodeAction node={node} onDone={nodes.reload} />;
   const table = (all: readonly NodeReport[]) => {
     const rows = all
       .filter((node) => matches(filter, [node.name, node.address]))

@@ -1,16 +1,10 @@
 /** The components that the views of this page share. */
 
 import type { CheckStatus, Drain, HealthState } from "@kvorum/catalog";
-import { useState } from "preact/hooks";
-import { call } from "../../api/client.ts";
 import { formatDuration, formatNumber } from "../../text/format.ts";
-import { visible } from "../../text/visible.ts";
 import { Badge, type Tone } from "../../ui/badge.tsx";
-import { FormDialog, openDialog } from "../../ui/dialog.tsx";
-import { TextField } from "../../ui/fields.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { Table } from "../../ui/table.tsx";
-import { toast, toastError } from "../../ui/toast.tsx";
 import { MAX_ROWS } from "./catalog.ts";
 
 export const TONES: Readonly<Record<HealthState | "drained", Tone>> = {
@@ -83,45 +77,4 @@ export function MoreRows({ count }: { count: number }) {
       others.
     </p>
   );
-}
-
-export interface Drainable {
-  /** The API path of the instance or node. */
-  readonly path: string;
-  readonly name: string;
-  /** Completes the sentence "Clients stop finding ...". */
-  readonly effect: string;
-  onDone(): void;
-}
-
-export function drain(target: Drainable): void {
-  openDialog(<DrainDialog target={target} />);
-}
-
-function DrainDialog({ target }: { target: Drainable }) {
-  const [reason, setReason] = useState("");
-  const action = async () => {
-    await call("PUT", `${target.path}/drain`, { query: { reason } });
-    toast(`Drained ${target.name}`);
-    target.onDone();
-  };
-  return (
-    <FormDialog title={`Drain ${visible(target.name)}`} submitLabel="Drain" action={action}>
-      <p>Clients stop finding {target.effect} until you resume it. Checks keep running.</p>
-      <TextField
-        label="Reason"
-        value={reason}
-        onValue={setReason}
-        placeholder="Optional"
-        autofocus
-      />
-    </FormDialog>
-  );
-}
-
-export function resume({ path, name, onDone }: Drainable): void {
-  call("DELETE", `${path}/drain`).then(() => {
-    toast(`Resumed ${name}`);
-    onDone();
-  }, toastError);
 }

@@ -1,23 +1,21 @@
 /** The instances of one service, and the details of the selected one. */
 
 import type { InstanceReport } from "@kvorum/catalog";
-import { CirclePause, CirclePlay, Network, Trash2 } from "lucide";
-import { call } from "../../api/client.ts";
+import { Network } from "lucide";
 import { usePolled } from "../../api/hooks.ts";
 import { canWritePrefix } from "../../api/session.ts";
 import { href, route, setParams } from "../../navigation/router.ts";
 import { formatCount, formatNumber } from "../../text/format.ts";
 import { visible } from "../../text/visible.ts";
-import { confirmAction, Dialog } from "../../ui/dialog.tsx";
 import { SearchField } from "../../ui/fields.tsx";
-import { Card, Facts, PageHeader } from "../../ui/layout.tsx";
-import { Menu } from "../../ui/menu.tsx";
+import { Card, PageHeader } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-import { toast } from "../../ui/toast.tsx";
-import { instancePath, MAX_ROWS, matches, REFRESH_MS, servicePath, severity } from "./catalog.ts";
-import { Checks, drain, MoreRows, Reasons, resume, StateBadge, Tags } from "./parts.tsx";
+import { MAX_ROWS, matches, REFRESH_MS, servicePath, severity } from "./catalog.ts";
+import { Details } from "./instance-details.tsx";
+import { MoreRows, Reasons, StateBadge, Tags } from "./parts.tsx";
+import { InstanceActions } from "./service-dialogs.tsx";
 
 export function ServiceView({ service }: { service: string }) {
   const { datacenter, id, filter = "" } = route.value.params;
@@ -57,7 +55,7 @@ export function ServiceView({ service }: { service: string }) {
   const isEditable =
     datacenter === undefined && canWritePrefix(`kvorum/catalog/services/${service}/`);
   const actions = (instance: InstanceReport) => (
-    <Actions instance={instance} onDone={resource.reload} />
+    <InstanceActions instance={instance} onDone={resource.reload} />
   );
   const emptyTitle =
     instances.length > 0 ? "No instance matches the filter" : "This service has no instances";
@@ -105,77 +103,5 @@ export function ServiceView({ service }: { service: string }) {
       <MoreRows count={rows.length} />
       {selected && <Details instance={selected} />}
     </>
-  );
-}
-
-function Actions({ instance, onDone }: { instance: InstanceReport; onDone(): void }) {
-  const name = `${instance.service}/${instance.id}`;
-  const target = { path: instancePath(instance), name, effect: "this instance", onDone };
-  // Do not use `drain` here, because it is also set if the node is drained. A node can be resumed
-  // only on the Nodes tab.
-  const isDrained = /^drained(:|$)/.test(instance.reasons[0] ?? "");
-  const deregister = () =>
-    confirmAction({
-      title: `Deregister ${visible(name)}`,
-      body: (
-        <p>
-          The instance and its checks are deleted. An agent or an application may register it again.
-        </p>
-      ),
-      confirmLabel: "Deregister",
-      isDanger: true,
-      async action() {
-        await call("DELETE", target.path);
-        toast(`Deregistered ${name}`);
-        onDone();
-      },
-    });
-  return (
-    <Menu
-      label={`Actions for ${visible(instance.id)}`}
-      items={[
-        instance.hasDefinition &&
-          !isDrained && { title: "Drain", icon: CirclePause, run: () => drain(target) },
-        isDrained && { title: "Resume", icon: CirclePlay, run: () => resume(target) },
-        { title: "Deregister", icon: Trash2, isDanger: true, run: deregister },
-      ]}
-    />
-  );
-}
-
-function Details({ instance }: { instance: InstanceReport }) {
-  const { listed, reasons, checks, checker, node, tags } = instance;
-  const metadata = Object.entries(instance.metadata).map(([key, value]) => `${key}=${value}`);
-  return (
-    <Dialog
-      title={<SafeText text={instance.id} />}
-      onClose={() => setParams({ id: undefined })}
-      isWide
-    >
-      {reasons.length > 0 && (
-        <Notice tone="warning" title={listed ? "Listed, with a warning" : "Not listed"}>
-          <Reasons reasons={reasons} />
-        </Notice>
-      )}
-      <Facts
-        items={[
-          ["State", <StateBadge key="state" {...instance} />],
-          ["Address", <SafeText key="address" text={instance.address} />],
-          ["Weight", instance.weight],
-          node !== "" && ["Node", <SafeText key="node" text={node} />],
-          checker !== null && ["Checked by", <SafeText key="checker" text={checker} />],
-          tags.length > 0 && ["Tags", <Tags key="tags" tags={tags} />],
-          metadata.length > 0 && [
-            "Metadata",
-            <SafeText key="metadata" text={metadata.join(", ")} />,
-          ],
-        ]}
-      />
-      {checks.length > 0 ? (
-        <Checks checks={checks} />
-      ) : (
-        <p class="muted">This instance has no checks.</p>
-      )}
-    </Dialog>
   );
 }
