@@ -33,6 +33,12 @@ export class Problem extends Error {
     return this.status === 401 && this.code !== "Http";
   }
 
+  /** The detail, or an empty string if it only repeats the title. */
+  get extraDetail(): string {
+    const detail = this.message.replace(/^etcdserver: /, "");
+    return detail.toLowerCase() === this.document.title.toLowerCase() ? "" : detail;
+  }
+
   get mayHaveHappened(): boolean {
     return this.document.outcome === "may have happened";
   }
@@ -52,6 +58,30 @@ export function networkProblem(isRead: boolean): Problem {
     detail: "Check that it is running, or open the console on another member.",
     outcome: unknownOutcome(isRead),
   });
+}
+
+export function timeoutProblem(timeoutMs: number, isRead: boolean): Problem {
+  return new Problem({
+    code: "NoResponse",
+    status: 0,
+    title: `No response within ${timeoutMs / 1000} seconds`,
+    outcome: unknownOutcome(isRead),
+  });
+}
+
+/** Puts `title` before an error's message, and keeps the outcome of a `Problem`. */
+export function withTitle(title: string, cause: unknown): Problem {
+  if (!(cause instanceof Problem)) {
+    const detail = cause instanceof Error ? cause.message : String(cause);
+    return new Problem({ code: "Failed", status: 0, title, detail });
+  }
+  const detail = [cause.document.title, cause.extraDetail].filter(Boolean).join("\n");
+  return new Problem({ ...cause.document, title, detail });
+}
+
+/** Resolves with null if the request fails with one of `codes`, such as `LeaseNotFound`. */
+export function orNull<Result>(request: Promise<Result>, ...codes: readonly string[]) {
+  return request.catch((error) => (isProblem(error, ...codes) ? null : Promise.reject(error)));
 }
 
 /**

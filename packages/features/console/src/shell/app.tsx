@@ -6,7 +6,7 @@ import { useResource } from "../api/hooks.ts";
 import { me, refreshSession, session } from "../api/session.ts";
 import { route } from "../navigation/router.ts";
 import { Button } from "../ui/button.tsx";
-import { DialogHost, useModal } from "../ui/dialog.tsx";
+import { DialogHost, useModal } from "../ui/dialogs/modal.tsx";
 import { Loaded, Notice } from "../ui/states.tsx";
 import { ToastHost } from "../ui/toast.tsx";
 import { useConnection } from "./connection.ts";

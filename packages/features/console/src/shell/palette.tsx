@@ -7,7 +7,7 @@ import { useResource } from "../api/hooks.ts";
 import type { RangePage } from "../api/types.ts";
 import { type Command, pageCommands } from "../navigation/commands.ts";
 import { href, navigate } from "../navigation/router.ts";
-import { openDialog, useClose, useModal } from "../ui/dialog.tsx";
+import { showModal, useClose, useModal } from "../ui/dialogs/modal.tsx";
 import { Icon } from "../ui/icon.tsx";
 import { readPreference } from "../ui/preferences.ts";
 import { SafeText } from "../ui/safe-text.tsx";
@@ -21,7 +21,7 @@ const MAX_KEYS = 8;
 type Item = Command & { readonly kind: "Action" | "Page" | "Theme" | "Key" | "Prefix" };
 
 export function openPalette(): void {
-  openDialog(<Palette />);
+  showModal(<Palette />);
 }
 
 /** Handles Ctrl+K or Cmd+K, and the single-key shortcuts of the current page. */

@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { useAction } from "../api/hooks.ts";
 import { session, signIn, signOut } from "../api/session.ts";
 import { Button } from "../ui/button.tsx";
-import { useModal } from "../ui/dialog.tsx";
+import { useModal } from "../ui/dialogs/modal.tsx";
 import { TextField } from "../ui/fields.tsx";
 import { ErrorState } from "../ui/states.tsx";
 import { Brand } from "./sidebar.tsx";

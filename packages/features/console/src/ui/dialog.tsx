@@ -1,38 +1,14 @@
-/** Modal dialogs. The native element traps the focus and restores it afterwards. */
+/** Superseded by dialogs/index.ts. */
 
-import { signal } from "@preact/signals";
 import { X } from "lucide";
-import { type ComponentChildren, createContext, Fragment, type VNode } from "preact";
-import { useContext, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { type ComponentChildren, createContext, type VNode } from "preact";
+import { useContext, useId, useRef, useState } from "preact/hooks";
 import { useAction, useResource } from "../api/hooks.ts";
 import { Button } from "./button.tsx";
+import { showModal, useClose, useModal } from "./dialogs/modal.tsx";
 import { TextField } from "./fields.tsx";
 import { SafeText } from "./safe-text.tsx";
 import { ErrorState, Loaded, Notice } from "./states.tsx";
-
-/** Returns the props that make a `<dialog>` modal while it is mounted. */
-export function useModal(onCancel: () => void) {
-  const ref = useRef<HTMLDialogElement>(null);
-  useLayoutEffect(() => {
-    const dialog = ref.current!;
-    dialog.showModal();
-    return () => dialog.close();
-  }, []);
-  const cancel = (event: Event) => {
-    // A file input also dispatches `cancel`.
-    if (event.target !== ref.current) return;
-    event.preventDefault();
-    onCancel();
-  };
-  // Browsers close a dialog at the second Escape, even if `cancel` is prevented.
-  const reopen = () => ref.current?.isConnected && ref.current.showModal();
-  return { ref, onCancel: cancel, onClose: reopen };
-}
-
-const CloseContext = createContext((): void => {});
-
-/** Returns the function that closes the enclosing dialog, if `openDialog` has opened it. */
-export const useClose = () => useContext(CloseContext);
 
 /** Connects a `FormDialog` to the `openWithCurrentState` call that has opened it, if any. */
 const StateContext = createContext({
@@ -124,28 +100,8 @@ export function FormDialog(props: FormDialogProps) {
   );
 }
 
-const dialogs = signal<readonly { id: number; content: ComponentChildren }[]>([]);
-let nextId = 0;
-
-/** Shows a dialog until it closes itself. */
-export function openDialog(dialog: ComponentChildren): void {
-  const id = nextId++;
-  const close = () => {
-    dialogs.value = dialogs.value.filter((open) => open.id !== id);
-  };
-  const content = <CloseContext.Provider value={close}>{dialog}</CloseContext.Provider>;
-  dialogs.value = [...dialogs.value, { id, content }];
-}
-
-export function DialogHost() {
-  return (
-    <>
-      {dialogs.value.map(({ id, content }) => (
-        <Fragment key={id}>{content}</Fragment>
-      ))}
-    </>
-  );
-}
+export const openDialog = showModal;
+export { useClose };
 
 export interface Confirmation extends Pick<FormDialogProps, "title" | "action" | "isDanger"> {
   /** The consequences of the action. */

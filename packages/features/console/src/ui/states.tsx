@@ -74,10 +74,8 @@ export function describeError(error: unknown): { title: string; detail: string }
     return { title: error instanceof Error ? error.message : String(error), detail: "" };
   }
   const { title } = error.document;
-  const message = error.message.replace(/^etcdserver: /, "");
-  const detail = message.toLowerCase() === title.toLowerCase() ? "" : message;
   const warning = error.mayHaveHappened ? "The change may have been applied. Check first." : "";
-  return { title, detail: [detail, warning].filter(Boolean).join("\n") };
+  return { title, detail: [error.extraDetail, warning].filter(Boolean).join("\n") };
 }
 
 /** Renders nothing if `error` is undefined. */
