@@ -6,10 +6,11 @@ export { MAX_RENEWAL_BATCH } from "./requests/limits.ts";
 export { PeerRequestHandler } from "./requests/peer-request-handler.ts";
 export {
   type HashLimits,
+  type MaintenanceRequest,
   type MaintenanceResult,
+  PEER_MAINTENANCE,
   type PeerHash,
   PeerLease,
-  type PeerMaintenance,
   type PeerMembership,
   type PeerRelease,
   PeerRequestError,

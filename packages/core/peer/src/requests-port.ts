@@ -131,20 +131,37 @@ export interface PeerRequests {
   /** Fetches the table of shared auth tokens. Rejects with status 404 if the member shares none. */
   tokens(urls: readonly string[], options: RequestLimits): Promise<string>;
   /**
-   * Runs a maintenance method on the member `id`. Rejects with status 403 unless the connection has
-   * a verified certificate, and with 404 if the member runs Go etcd or a release before 0.6.0.
+   * Runs a maintenance method on the member `id`. Rejects with status 404 if the member lacks the
+   * method, as Go etcd does.
    */
   maintain(
     urls: readonly string[],
-    request: { readonly id: bigint; readonly method: PeerMaintenance },
+    request: MaintenanceRequest & { readonly id: bigint },
     options: RequestLimits,
   ): Promise<MaintenanceResult>;
   /** Closes pooled connections. */
   close(): void;
 }
 
-/** The only methods of the Maintenance service that a member runs for its peers. */
-export type PeerMaintenance = "Status" | "Defragment";
+/**
+ * The methods that a member runs for its peers: those of the Maintenance service that apply to one
+ * member, and `RevokeToken`, whose request is the token.
+ */
+export const PEER_MAINTENANCE = [
+  "Status",
+  "Defragment",
+  "MoveLeader",
+  "Hash",
+  "HashKV",
+  "RevokeToken",
+] as const;
+
+export interface MaintenanceRequest {
+  readonly method: (typeof PEER_MAINTENANCE)[number];
+  readonly body: Uint8Array;
+  /** The user that the sender has authorized. The name is empty if the sender has auth disabled. */
+  readonly caller?: { readonly user: string; readonly auth: "basic" | "certificate" | "token" };
+}
 
 /** The encoded response, or the gRPC status and message of a failed call. */
 export type MaintenanceResult =
@@ -152,6 +169,7 @@ export type MaintenanceResult =
 
 export interface RequestLimits {
   readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface HashLimits extends RequestLimits {

@@ -500,7 +500,7 @@ function createServers(
     tokens: sharing?.table.bind(sharing),
     maintenance: {
       memberId: member.id,
-      run: (method, address) => extensions.maintainForPeer(method, address),
+      run: (request, address, signal) => extensions.maintainForPeer(request, address, signal),
     },
     onFailure: (path, error) => member.fail(new HandlerError(path, error)),
   });

@@ -193,19 +193,20 @@ test("a client certificate identifies the caller, and members reach each other o
   );
   const { json } = await send("POST", path, basic("root", "pw"));
   assert.equal(json.header?.member_id, BigInt(`0x${id}`).toString(), JSON.stringify(json));
-  // The peer port has no TLS, so the right IDs are not enough.
-  const headers = {
+  const ids = {
     "x-etcd-cluster-id": BigInt(json.header.cluster_id).toString(16),
     "x-raft-to": id,
   };
-  for (const method of ["Status", "Defragment"]) {
-    const response = await fetch(`${peerUrls[1]}/kvorum/maintenance/${method}`, {
-      method: "POST",
-      headers,
-    });
-    assert.deepEqual(
-      [response.status, await response.text()],
-      [403, "the peer connection has no verified certificate\n"],
-    );
-  }
+  const asPeer = async (method: string, headers: Record<string, string>) => {
+    const url = `${peerUrls[1]}/kvorum/maintenance/${method}`;
+    const response = await fetch(url, { method: "POST", headers: { ...ids, ...headers } });
+    await response.arrayBuffer();
+    return `${response.status} ${response.headers.get("grpc-status")}`;
+  };
+  assert.equal(await asPeer("Hash", { "x-kvorum-caller": "user=root" }), "200 0");
+  // A sender with auth disabled has not checked its caller.
+  assert.equal(await asPeer("Hash", { "x-kvorum-caller": "user=" }), "200 3");
+  assert.equal(await asPeer("Hash", { "x-raft-to": "1" }), "412 null");
+  assert.equal(await asPeer("Hash", { "x-etcd-cluster-id": "1" }), "412 null");
+  assert.equal(await asPeer("Snapshot", {}), "404 null");
 });

@@ -1,4 +1,4 @@
-/** Tests that `/rpc?member=` sends the caller's token only to the member that it names. */
+/** Tests the requests that a member sends to others for its caller: `/rpc?member=` and `/logout`. */
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -57,13 +57,71 @@ test("a forwarded call verifies the member before it sends the caller's token", 
   );
   target.tokens.length = 0;
 
-  const { json, text } = await api.send(`POST /rpc/maintenance/status?member=${ID.toString(16)}`, {
+  const { json, text } = await api.send(`POST /rpc/maintenance/alarm?member=${ID.toString(16)}`, {
     headers: basic("root", "pw"),
   });
   assert.equal(json.header?.member_id, ID.toString(), text);
   assert.deepEqual([open.tokens, locked.tokens], [[""], [""]]);
   assert.deepEqual(
     target.tokens.map((token) => token !== ""),
-    [false, true, true],
+    [false, true],
   );
 });
+
+async function startSecured(t: TestContext, flags: string[] = []) {
+  const members = await Promise.all(
+    (await clusterFlags(3)).map((own) => startWithApi(t, { flags: [...own, ...flags] })),
+  );
+  await enableAuth(members[0]!.etcd);
+  for (const { api } of members)
+    await until(async () => (await api.send("GET /me")).status === 401);
+  const login = async (user: string, password: string) => {
+    const { token } = (await members[0]!.api.send("POST /login", { body: { user, password } }))
+      .json;
+    return { headers: { authorization: `Bearer ${token}` } };
+  };
+  return { members, login };
+}
+
+test("a token that only the serving member has renewed administers every member", async (t) => {
+  const { members, login } = await startSecured(t, ["--auth-token-ttl=2"]);
+  const { api } = members[0]!;
+  const root = await login("root", "pw");
+  const cluster = async () => (await api.send("GET /cluster", root)).json;
+  // A request to the other members would renew the token there.
+  const expiry = Date.now() + 2500;
+  await until(async () => (await api.send("GET /me", root)).status === 200 && Date.now() > expiry);
+  assert.equal((await members[1]!.api.send("GET /me", root)).status, 401);
+
+  for (const name of ["m1", "m2"]) {
+    const { leader, members: all } = await cluster();
+    const { id } = all.find((member: { name: string }) => member.name === name);
+    const body = { targetID: BigInt(`0x${id}`).toString() };
+    for (const [path, options] of [
+      [`transfer-leadership?member=${leader}`, { ...root, body }],
+      [`defragment?member=${id}`, root],
+    ] as const) {
+      const { status, text } = await api.send(`POST /rpc/maintenance/${path}`, options);
+      assert.equal(status, 200, text);
+    }
+    await until(async () => (await cluster()).leader === id);
+  }
+});
+
+for (const flags of [[], ["--auth-token-sharing"]]) {
+  test(`a logout revokes only its token, on every member ${flags}`, async (t) => {
+    const { members, login } = await startSecured(t, flags);
+    const [first, second] = [await login("alice", "secret"), await login("alice", "secret")];
+    assert.deepEqual((await members[1]!.api.send("POST /logout", first)).json, {
+      stillValidOn: [],
+    });
+    for (const { api } of members) {
+      assert.equal((await api.send("GET /keys/alice/a", first)).status, 401);
+      assert.equal((await api.send("GET /keys/alice/a", second)).status, 404);
+    }
+    await members[2]!.server.stop();
+    assert.deepEqual((await members[1]!.api.send("POST /logout", second)).json, {
+      stillValidOn: ["m2"],
+    });
+  });
+}

@@ -47,11 +47,11 @@ test("a cluster from kvorum init", { skip }, async (t) => {
     assert.equal(await status("-u root:$(cat admin/root-password)"), "200");
   });
 
-  await t.test("forwards only status and defragmentation for root's certificate", async () => {
+  await t.test("forwards maintenance calls for root's certificate", async () => {
     const id = (await hosts.shell("etcdctl member list | grep m1 | cut -d, -f1")).trim();
-    const call = (stem: string, method: string) =>
+    const call = (stem: string, method: string, body = "{}") =>
       hosts.shell(
-        `${curl(stem)} -w ' %{http_code}' --json '{}' '${hosts.url(0)}/api/v1/rpc/maintenance/${method}?member=${id}'`,
+        `${curl(stem)} -w ' %{http_code}' --json '${body}' '${hosts.url(0)}/api/v1/rpc/maintenance/${method}?member=${id}'`,
       );
     const defragmentations = () => members[1]!.output.split('"finished defragment"').length - 1;
     await hosts.follow(await space.cert("issue", "reader"), /create its user/);
@@ -64,7 +64,11 @@ test("a cluster from kvorum init", { skip }, async (t) => {
       await call("admin/root", "status"),
       RegExp(`"member_id":"${BigInt(`0x${id}`)}".*\\s+200$`),
     );
-    assert.match(await call("admin/root", "hash"), /certificate cannot be forwarded.* 502$/s);
+    await hosts.shell(`etcdctl move-leader ${id}`);
+    const other = (await hosts.shell("etcdctl member list | grep m2 | cut -d, -f1")).trim();
+    const transfer = `{"targetID":"${BigInt(`0x${other}`)}"}`;
+    assert.match(await call("admin/root", "transfer-leadership", transfer), / 200$/);
+    assert.match(await call("admin/root", "status"), RegExp(`"leader":"${BigInt(`0x${other}`)}"`));
   });
 
   await t.test("has no wrong setting, according to doctor", async () => {

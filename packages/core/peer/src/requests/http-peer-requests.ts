@@ -11,10 +11,10 @@ import type { CachingResolver, HttpResponse } from "@kvorum/net";
 import { DecodeError, etcdserverpb, leasepb, RequestError } from "@kvorum/proto";
 import {
   type HashLimits,
+  type MaintenanceRequest,
   type MaintenanceResult,
   type PeerHash,
   type PeerLease,
-  type PeerMaintenance,
   type PeerMembership,
   PeerRequestError,
   type PeerRequests,
@@ -197,13 +197,17 @@ export class HttpPeerRequests implements PeerRequests {
 
   maintain(
     urls: readonly string[],
-    { id, method }: { readonly id: bigint; readonly method: PeerMaintenance },
+    { id, method, body, caller }: MaintenanceRequest & { readonly id: bigint },
     limits: RequestLimits,
   ): Promise<MaintenanceResult> {
     const request: PeerRequest = {
-      ...post(`/kvorum/maintenance/${method}`, EMPTY_BYTES),
-      headers: { ...this.#clusterHeader(), "X-Raft-To": id.toString(16) },
-      isIdempotent: method === "Status",
+      ...post(`/kvorum/maintenance/${method}`, body),
+      headers: {
+        ...this.#clusterHeader(),
+        "X-Raft-To": id.toString(16),
+        "X-Kvorum-Caller": new URLSearchParams(caller).toString(),
+      },
+      isIdempotent: method !== "Defragment" && method !== "MoveLeader",
     };
     return this.#request(urls, request, limits, NO_VERDICTS, ({ headers, body }) => {
       const status = Number(headers["grpc-status"]);
@@ -229,7 +233,7 @@ export class HttpPeerRequests implements PeerRequests {
   async #request<T>(
     urls: readonly string[],
     request: PeerRequest,
-    { timeoutMs }: RequestLimits,
+    { timeoutMs, signal }: RequestLimits,
     verdicts: VerdictTable,
     read: (response: HttpResponse) => T | null,
   ): Promise<T> {
@@ -238,6 +242,9 @@ export class HttpPeerRequests implements PeerRequests {
     const end = new AbortController();
     this.#open.add(end);
     const timer = this.#options.timers.after(timeoutMs, () => end.abort("request timed out"));
+    const cancel = (): void => end.abort("the request was canceled");
+    if (signal?.aborted) cancel();
+    signal?.addEventListener("abort", cancel);
     let failure = new PeerRequestError(`${what}: the member has no URL`);
     try {
       for (const url of this.#options.route?.(urls) ?? urls) {
@@ -255,6 +262,7 @@ export class HttpPeerRequests implements PeerRequests {
       throw failure;
     } finally {
       timer.cancel();
+      signal?.removeEventListener("abort", cancel);
       this.#open.delete(end);
     }
   }

@@ -8,21 +8,29 @@
  *   POST /leases, /leases/internal
  *   POST /kvorum/leases         a batch of renewals, which etcd does not serve
  *   GET  /kvorum/status         the status for extensions, which etcd does not serve
- *   POST /kvorum/maintenance/{Status,Defragment}  for the console, which etcd does not serve
+ *   POST /kvorum/maintenance/{method}  for the console, which etcd does not serve
  *
  * Statuses and error messages match etcd's. Raft paths and all other paths are handled elsewhere.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { TLSSocket } from "node:tls";
 import { bytesToUtf8, jsonString } from "@kvorum/base";
 import { DecodeError, etcdserverpb, leasepb, RequestError } from "@kvorum/proto";
-import type { MaintenanceResult, PeerMaintenance, PeerServices } from "../requests-port.ts";
+import {
+  type MaintenanceRequest,
+  type MaintenanceResult,
+  PEER_MAINTENANCE,
+  type PeerServices,
+} from "../requests-port.ts";
 import { readBoundedBody } from "./bounded-body.ts";
 import { parseUint64 } from "./exact-json.ts";
 import { CLAIMS_LOCK_KEYS, KVORUM_HEADER } from "./kvorum-header.ts";
 import { encodeLeaseHead } from "./lease-response.ts";
-import { MAX_HASH_REQUEST_BYTES, MAX_LEASE_REQUEST_BYTES } from "./limits.ts";
+import {
+  MAX_HASH_REQUEST_BYTES,
+  MAX_LEASE_REQUEST_BYTES,
+  MAX_MAINTENANCE_REQUEST_BYTES,
+} from "./limits.ts";
 import { encodeMemberList } from "./member-list.ts";
 import { decodeRenewalBatch, encodeRenewalResults } from "./renewal-batch.ts";
 import {
@@ -45,7 +53,11 @@ export interface PeerRequestHandlerOptions {
   /** Runs the methods of `/kvorum/maintenance/`. If absent, the paths are not served. */
   readonly maintenance?: {
     readonly memberId: bigint;
-    run(method: PeerMaintenance, address: string): Promise<MaintenanceResult>;
+    run(
+      request: MaintenanceRequest,
+      address: string,
+      signal: AbortSignal,
+    ): Promise<MaintenanceResult>;
   };
   /**
    * Called if a service fails with anything other than a RequestError, which is a bug. The peer
@@ -55,6 +67,7 @@ export interface PeerRequestHandlerOptions {
 }
 
 const PROMOTE_PREFIX = "/members/promote/";
+const MAINTENANCE_PREFIX = "/kvorum/maintenance/";
 
 type Exchange = { readonly request: IncomingMessage; readonly response: ServerResponse };
 
@@ -106,11 +119,9 @@ export class PeerRequestHandler {
         if (this.#options.tokens === undefined) return false;
         if (allows(exchange, "GET")) this.#tokens(exchange, this.#options.tokens);
         return true;
-      case "/kvorum/maintenance/Status":
-        return this.#maintain(exchange, "Status");
-      case "/kvorum/maintenance/Defragment":
-        return this.#maintain(exchange, "Defragment");
       default:
+        if (path.startsWith(MAINTENANCE_PREFIX))
+          return this.#maintain(exchange, path.slice(MAINTENANCE_PREFIX.length));
         if (!path.startsWith(PROMOTE_PREFIX)) return false;
         if (allows(exchange, "POST")) this.#promote(exchange, path.slice(PROMOTE_PREFIX.length));
         return true;
@@ -155,28 +166,35 @@ export class PeerRequestHandler {
     });
   }
 
-  /** The peer has checked that its caller is an administrator, so the peer must be authenticated. */
-  #maintain(exchange: Exchange, method: PeerMaintenance): boolean {
+  /**
+   * The peer has authorized its caller. It needs no other proof, because any client of the peer port
+   * can already send Raft messages.
+   */
+  #maintain(exchange: Exchange, name: string): boolean {
     const { maintenance } = this.#options;
-    if (maintenance === undefined) return false;
+    const method = PEER_MAINTENANCE.find((known) => known === name);
+    if (maintenance === undefined || method === undefined) return false;
     if (!allows(exchange, "POST")) return true;
     const { request, response } = exchange;
     const { headers, socket } = request;
-    if ((socket as Partial<TLSSocket>).authorized !== true) {
-      reject(response, 403, "the peer connection has no verified certificate");
-    } else if (headers["x-etcd-cluster-id"] !== this.#clusterIdText) {
+    if (headers["x-etcd-cluster-id"] !== this.#clusterIdText) {
       reject(response, 412, "cluster ID mismatch");
     } else if (headers["x-raft-to"] !== maintenance.memberId.toString(16)) {
       reject(response, 412, "member ID mismatch");
     } else {
-      this.#settle(exchange, maintenance.run(method, socket.remoteAddress ?? ""), {
-        respond: (result) => {
-          const [status, body] =
-            "response" in result ? [0, result.response] : [result.status, result.message];
-          response.setHeader("Grpc-Status", status);
-          respond(response, 200, "application/octet-stream", body);
-        },
-        reject: (error) => reject(response, 500, error.message),
+      this.#withBody(exchange, MAX_MAINTENANCE_REQUEST_BYTES, (body) => {
+        const call = { method, body, ...callerOf(request) };
+        const sender = new AbortController();
+        response.once("close", () => sender.abort());
+        this.#settle(exchange, maintenance.run(call, socket.remoteAddress ?? "", sender.signal), {
+          respond: (result) => {
+            const [status, content] =
+              "response" in result ? [0, result.response] : [result.status, result.message];
+            response.setHeader("Grpc-Status", status);
+            respond(response, 200, "application/octet-stream", content);
+          },
+          reject: (error) => reject(response, 500, error.message),
+        });
       });
     }
     return true;
@@ -422,4 +440,11 @@ function readRevision(body: Uint8Array): number | null {
   const revision = (value as { revision?: unknown }).revision ?? 0;
   const isInt64 = Number.isInteger(revision) && Math.abs(revision as number) < 2 ** 63;
   return isInt64 ? (revision as number) : null;
+}
+
+function callerOf({ headers }: IncomingMessage): Pick<MaintenanceRequest, "caller"> {
+  const query = new URLSearchParams(String(headers["x-kvorum-caller"] ?? ""));
+  const [user, auth] = [query.get("user"), query.get("auth")];
+  if (user === null) return {};
+  return { caller: { user, auth: auth === "certificate" || auth === "token" ? auth : "basic" } };
 }

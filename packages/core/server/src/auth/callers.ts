@@ -290,6 +290,6 @@ export function tokenOf(call: CallOrigin): string | undefined {
   return text === undefined ? undefined : withoutBearer(text);
 }
 
-function withoutBearer(text: string): string {
+export function withoutBearer(text: string): string {
   return text.startsWith(BEARER) ? text.slice(BEARER.length) : text;
 }

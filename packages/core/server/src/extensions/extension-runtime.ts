@@ -8,6 +8,7 @@ import { setMaxListeners } from "node:events";
 import type { LookupFunction } from "node:net";
 import {
   assert,
+  bytesToUtf8,
   type Clock,
   EMPTY_BYTES,
   MEMBER_REQUESTER,
@@ -16,12 +17,12 @@ import {
 } from "@kvorum/base";
 import type { CallContext, GrpcRoutes, Peer } from "@kvorum/http2";
 import { EntryTimes } from "@kvorum/member";
-import type { MaintenanceResult, PeerMaintenance, PeerRequests } from "@kvorum/peer";
+import type { MaintenanceRequest, MaintenanceResult, PeerRequests } from "@kvorum/peer";
 import { GrpcStatus } from "@kvorum/proto";
 import type { SizeObserver } from "@kvorum/store";
 import type { Counter, Gauge, Labelled, Logger, MetricsRegistry } from "@kvorum/telemetry";
 import { ExtensionPeer } from "../auth/extension-peer.ts";
-import type { Principal } from "../auth/identity.ts";
+import type { Identity, Principal } from "../auth/identity.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import { GatewayCall } from "../gateway/gateway-call.ts";
@@ -176,15 +177,29 @@ export class ExtensionRuntime {
     return interceptHandler(this.#chain, api, handler, principalOf);
   }
 
-  /** Runs a maintenance method as the member itself, for the `maintainMember` of a peer. */
-  async maintainForPeer(method: PeerMaintenance, address: string): Promise<MaintenanceResult> {
+  /** Runs a maintenance method for the `maintainMember` of a peer. */
+  async maintainForPeer(
+    { method, body, caller }: MaintenanceRequest,
+    address: string,
+    signal: AbortSignal,
+  ): Promise<MaintenanceResult> {
     if (this.#attached === null || !this.status.isServing) {
       return { status: GrpcStatus.Unavailable, message: "the member is not serving clients" };
     }
+    if (method === "RevokeToken") {
+      return (
+        (await this.#attached.replica.revokeToken(bytesToUtf8(body))) ?? { response: EMPTY_BYTES }
+      );
+    }
     const path = `/etcdserverpb.Maintenance/${method}`;
+    // A sender with auth disabled has checked nothing, so this member decides about its caller.
+    const identity: Identity =
+      caller === undefined ? "system" : { ...caller, isPreauthorized: true };
+    const origin = caller?.user === "" ? { address } : { identity, address };
     try {
-      const call = this.#openCall("peer", this.#attached, path, { identity: "system", address });
-      return { response: await call.unary(EMPTY_BYTES) };
+      const call = this.#openCall("peer", this.#attached, path, origin);
+      signal.addEventListener("abort", () => call.cancel("closed"));
+      return { response: await call.unary(body) };
     } catch (error) {
       if (!(error instanceof LocalCallError)) throw error;
       return { status: error.status, message: error.message };
@@ -291,8 +306,8 @@ export class ExtensionRuntime {
       publishStatus: (read) =>
         this.status.publish(name, read, (error) => supervisor.report("status", error)),
       clusterStatus: () => this.status.cluster(attached().member, attached().peerRequests),
-      maintainMember: ({ ID: id, peerURLs }, method, timeoutMs) =>
-        attached().peerRequests.maintain(peerURLs, { id, method }, { timeoutMs }),
+      maintainMember: ({ ID: id, peerURLs }, request, limits) =>
+        attached().peerRequests.maintain(peerURLs, { id, ...request }, limits),
       get replica() {
         return attached().replica;
       },

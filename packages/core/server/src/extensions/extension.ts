@@ -7,7 +7,7 @@
 import type { LookupFunction } from "node:net";
 import type { Clock, Timers } from "@kvorum/base";
 import type { AppliedListener } from "@kvorum/member";
-import type { MaintenanceResult, PeerMaintenance } from "@kvorum/peer";
+import type { MaintenanceRequest, MaintenanceResult } from "@kvorum/peer";
 import type { etcdserverpb } from "@kvorum/proto";
 import type { LogRetention } from "@kvorum/storage";
 import type { SizeObserver } from "@kvorum/store";
@@ -202,14 +202,14 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   /** Fetches the status of every member, including this one, within 2 s. Available once `ready` has resolved. */
   clusterStatus(): Promise<MemberReport[]>;
   /**
-   * Runs a maintenance method on another member, over an authenticated peer connection. That member
-   * checks no user, so first check that the caller has the root role.
+   * Runs a maintenance method on another member, over the peer connection. That member trusts the
+   * request's `caller`, so first check that the caller has the root role.
    * @throws PeerRequestError if the member is unreachable, or does not accept the request
    */
   maintainMember(
     member: etcdserverpb.Member,
-    method: PeerMaintenance,
-    timeoutMs: number,
+    request: MaintenanceRequest,
+    limits: { readonly timeoutMs: number; readonly signal?: AbortSignal },
   ): Promise<MaintenanceResult>;
   /**
    * A view of the local member's state. It is available once `ready` has resolved, and therefore in

@@ -6,6 +6,7 @@ import { type MemberStatus, minLeaseTtlSeconds, type StreamedDatabase } from "@k
 import { authpb, type etcdserverpb, RequestError } from "@kvorum/proto";
 import type { FileSystem } from "@kvorum/storage";
 import type { KeyBrowser, TxnPreview } from "@kvorum/store";
+import { withoutBearer } from "../auth/callers.ts";
 import { HttpPasswordCall } from "../auth/http-password-call.ts";
 import {
   type Authenticated,
@@ -346,6 +347,16 @@ export class ReplicaView {
       },
     };
     return authenticate(credentials, accounts, call);
+  }
+
+  /** Invalidates a simple token on this member. Resolves with an error if it may still be valid. */
+  async revokeToken(token: string): Promise<RequestError | null> {
+    const { callers, store } = this.#member;
+    const context = this.#contextOf({ metadata: [["token", token]] });
+    // The login may not have been applied yet.
+    const error = callers.isTokenPending(context) ? await this.readIndex() : null;
+    store.auth.tokens.drop(withoutBearer(token));
+    return error;
   }
 
   /** Resolves with the caller's roles and permissions, or with null while auth is off. */

@@ -228,3 +228,20 @@ test("a table from a member with a longer TTL grants at most the local TTL", () 
   time.ms += TTL_MS;
   assert.equal(b.use("t.1"), undefined);
 });
+
+test("a member that missed a logout cannot revive the token, however long it keeps using it", () => {
+  const time = { ms: 0 };
+  const [revoker, other] = [new Process(time), new Process(time)];
+  for (const { tokens, shared } of [revoker, other]) {
+    tokens.assign("t.1", "alice", 0);
+    shared.handOut("t.1", "alice");
+  }
+  revoker.tokens.drop("t.1");
+  for (let round = 0; round < 5; round++) {
+    time.ms += TTL_MS / 2;
+    assert.equal(other.use("t.1"), "alice");
+    assert.doesNotMatch(revoker.table(), /t\.1/);
+    assert.ok(revoker.merge(other.table()));
+    assert.equal(revoker.use("t.1"), undefined);
+  }
+});

@@ -4,7 +4,9 @@
  *
  * - A token is added only if this member hands it to a client or finds it in a table. Applying a
  *   login is not enough, because replaying the log assigns expired tokens again.
- * - A table is valid only in one cluster at one auth revision. Every revocation raises that revision.
+ * - A table is valid only in one cluster at one auth revision. A change of users or roles raises it.
+ * - A logout does not raise the auth revision. It leaves a tombstone, which is not shared, and which
+ *   lasts as long as any table lists the token.
  * - Only a use extends a token, and only before it expires. The times in a table count from before
  *   it was built, so exchanging tables adds no time.
  */
@@ -29,7 +31,8 @@ export interface SharedTokensOptions {
 
 export class SharedTokens {
   readonly #options: SharedTokensOptions;
-  readonly #tokens = new Map<string, { readonly username: string; endMs: number }>();
+  /** A tombstone has no `username`. */
+  readonly #tokens = new Map<string, { readonly username?: string; endMs: number }>();
   #wallOffsetMs = Number.POSITIVE_INFINITY;
   #suspendedMs = 0;
 
@@ -63,9 +66,15 @@ export class SharedTokens {
   use(token: string): string | undefined {
     const state = this.#tokens.get(this.#options.digestOf(token));
     const nowMs = this.nowMs();
-    if (state === undefined || nowMs >= state.endMs) return undefined;
+    if (state?.username === undefined || nowMs >= state.endMs) return undefined;
     state.endMs = nowMs + this.#options.ttlMs;
     return state.username;
+  }
+
+  drop(token: string): void {
+    const { digestOf, ttlMs } = this.#options;
+    if (this.#tokens.size >= MAX_SHARED_TOKENS) this.#evictIdlest();
+    this.#tokens.set(digestOf(token), { endMs: this.nowMs() + ttlMs });
   }
 
   dropUser(username: string): void {
@@ -89,7 +98,8 @@ export class SharedTokens {
       for (const digest of digests.slice(start, start + TOKENS_PER_LINE)) {
         const state = this.#tokens.get(digest);
         if (state === undefined || nowMs >= state.endMs) this.#tokens.delete(digest);
-        else rows.push([digest, state.username, Math.floor(state.endMs - nowMs)]);
+        else if (state.username !== undefined)
+          rows.push([digest, state.username, Math.floor(state.endMs - nowMs)]);
       }
       lines.push(JSON.stringify(rows));
       yield;

@@ -71,6 +71,12 @@ export class SimpleTokens {
     return state.username;
   }
 
+  /** Invalidates a token after a logout. */
+  drop(token: string): void {
+    this.shared?.drop(token);
+    this.#tokens.delete(token);
+  }
+
   /** Invalidates a user's tokens after a password change or user deletion. */
   dropUser(username: string): void {
     this.shared?.dropUser(username);

@@ -18,11 +18,12 @@ export function httpAuditor(auditor: Auditor, clock: Clock): HttpAuditor {
       setStatus(event, httpStatus);
       auditor.log(event);
     },
-    start(sender, { verb, key = null, target = "" }) {
+    start(sender, { verb, key = null, target = "", params }) {
       const event = eventOf(sender, verb);
       event.principal ??= { user: "", auth: "none" };
       event.key = key;
       event.target = target;
+      if (params !== undefined) event.params = params;
       if (auditor.rejects(event)) return null;
       const startedMs = clock.monotonicMs();
       return (httpStatus, outcome) => {

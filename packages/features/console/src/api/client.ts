@@ -26,6 +26,8 @@ export interface RequestOptions {
   readonly retries?: boolean;
   /** Sends no token, and treats a 401 as an error instead of prompting for a sign-in. */
   readonly isAnonymous?: boolean;
+  /** Whether a 401 prompts for a sign-in. Defaults to true, unless the request is anonymous. */
+  readonly promptsForSignIn?: boolean;
 }
 
 /**
@@ -42,7 +44,7 @@ export async function request(
     const token = options.isAnonymous ? null : currentToken();
     const result = await send(method, path, options, token);
     if (!(result instanceof Problem)) return result;
-    if (result.needsSignIn && !options.isAnonymous) {
+    if (result.needsSignIn && (options.promptsForSignIn ?? !options.isAnonymous)) {
       if (token !== null && (await isAuthDisabled())) setToken(null);
       await nextToken(token);
     } else if (result.isTransient && !result.mayHaveHappened && delays.length > 0) {

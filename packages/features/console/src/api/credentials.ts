@@ -6,27 +6,33 @@
 import { signal } from "@preact/signals";
 
 /** Includes the path, because one reverse proxy can serve the consoles of several clusters. */
-const storageKey = () => `kvorum.token ${new URL(".", location.href).pathname}`;
+const storageKey = (name: string) => `kvorum.${name} ${new URL(".", location.href).pathname}`;
 
-function loadToken(): string | null {
+function load(name: string): string | null {
   try {
-    return sessionStorage.getItem(storageKey());
+    return sessionStorage.getItem(storageKey(name));
   } catch {
-    // The browser blocks storage, so there is no earlier token.
+    // The browser blocks storage, so nothing was stored.
     return null;
   }
 }
 
-export function storeToken(value: string | null): void {
+function store(name: string, value: string | null): void {
   try {
-    if (value === null) sessionStorage.removeItem(storageKey());
-    else sessionStorage.setItem(storageKey(), value);
+    if (value === null) sessionStorage.removeItem(storageKey(name));
+    else sessionStorage.setItem(storageKey(name), value);
   } catch (error) {
-    console.warn("cannot store the token, so a reload will sign you out", error);
+    console.warn(`cannot store the ${name}, so a reload will discard it`, error);
   }
 }
 
-let token = loadToken();
+export const storeToken = (value: string | null): void => store("token", value);
+
+/** Why the previous token may still be valid. It is kept until the next sign-in. */
+export const signOutWarning = (): string | null => load("sign-out warning");
+export const storeSignOutWarning = (text: string | null): void => store("sign-out warning", text);
+
+let token = load("token");
 let waiting: (() => void)[] = [];
 
 /** True from a 401 response until the user has signed in. */
@@ -38,6 +44,7 @@ export const currentToken = (): string | null => token;
 export function setToken(value: string | null): void {
   token = value;
   storeToken(value);
+  storeSignOutWarning(null);
   needsSignIn.value = false;
   for (const resume of waiting) resume();
   waiting = [];

@@ -3,8 +3,11 @@
 import { signal } from "@preact/signals";
 import { compareKeys, prefixEnd } from "../text/bytes.ts";
 import { call, get } from "./client.ts";
-import { setToken, storeToken } from "./credentials.ts";
+import { setToken, storeSignOutWarning, storeToken } from "./credentials.ts";
+import { Problem } from "./problem.ts";
 import type { Me } from "./types.ts";
+
+const SIGN_OUT_TIMEOUT_MS = 5000;
 
 /**
  * The current session, or null until the first response arrives. Pages are rendered only after the
@@ -41,10 +44,27 @@ export async function signIn(user: string, password: string): Promise<void> {
   await refreshSession();
 }
 
-/** Discards the token, and reloads the page to discard all data that was read with it. */
-export function signOut(): void {
+/** Revokes and discards the token, and reloads the page to discard all data that was read with it. */
+export async function signOut(): Promise<void> {
   storeToken(null);
+  storeSignOutWarning(await revokeToken());
   location.reload();
+}
+
+/** Returns a warning if the token may still be valid. */
+async function revokeToken(): Promise<string | null> {
+  try {
+    const { stillValidOn } = await call<{ stillValidOn: string[] }>("POST", "logout", {
+      promptsForSignIn: false,
+      retries: false,
+      signal: AbortSignal.timeout(SIGN_OUT_TIMEOUT_MS),
+    });
+    if (stillValidOn.length === 0) return null;
+    return `Your token stays valid on ${stillValidOn.join(", ")} until it expires.`;
+  } catch (error) {
+    if (error instanceof Problem && error.needsSignIn) return null;
+    return "The member did not confirm the revocation, so your token may stay valid until it expires.";
+  }
 }
 
 /**

@@ -64,7 +64,13 @@ export function Sidebar({ connection }: SidebarProps) {
             onClick={nextTheme}
           />
           {currentToken() !== null && (
-            <Button variant="ghost" isSmall icon={LogOut} label="Sign out" onClick={signOut} />
+            <Button
+              variant="ghost"
+              isSmall
+              icon={LogOut}
+              label="Sign out"
+              onClick={() => void signOut()}
+            />
           )}
         </div>
       </footer>

@@ -1,10 +1,12 @@
 import { useState } from "preact/hooks";
+import { signOutWarning } from "../api/credentials.ts";
 import { useAction } from "../api/hooks.ts";
 import { session, signIn, signOut } from "../api/session.ts";
 import { Button } from "../ui/button.tsx";
 import { useModal } from "../ui/dialogs/modal.tsx";
 import { TextField } from "../ui/fields.tsx";
-import { ErrorState } from "../ui/states.tsx";
+import { SafeText } from "../ui/safe-text.tsx";
+import { ErrorState, Notice } from "../ui/states.tsx";
 import { Brand } from "./sidebar.tsx";
 
 export function SignIn() {
@@ -14,6 +16,7 @@ export function SignIn() {
   const [user, setUser] = useState(expiredUser ?? "");
   const [password, setPassword] = useState("");
   const { run, isPending, error } = useAction(() => signIn(user, password));
+  const warning = signOutWarning();
   const submit = (event: Event) => {
     event.preventDefault();
     run();
@@ -30,6 +33,11 @@ export function SignIn() {
               : "Your session has expired. Sign in again to continue where you were."}
           </p>
         </div>
+        {warning !== null && (
+          <Notice tone="warning" title="You are signed out of this tab">
+            <SafeText text={warning} /> To revoke it now, change your password.
+          </Notice>
+        )}
         <TextField
           label="User name"
           autocomplete="username"
@@ -49,7 +57,9 @@ export function SignIn() {
         <Button type="submit" variant="primary" isPending={isPending}>
           Sign in
         </Button>
-        {expiredUser !== null && <Button onClick={signOut}>Use another account</Button>}
+        {expiredUser !== null && (
+          <Button onClick={() => void signOut()}>Use another account</Button>
+        )}
       </form>
     </dialog>
   );

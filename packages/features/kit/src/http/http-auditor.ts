@@ -22,10 +22,12 @@ export interface HttpSender {
 
 /** What a request does, for the audit policy and the record. */
 export interface AuditedAction {
-  readonly verb: "read" | "write" | "admin";
+  readonly verb: "read" | "write" | "auth" | "admin";
   readonly key?: ByteText;
   /** The member that the request applies to. */
   readonly target?: string;
+  /** The other arguments of the request. */
+  readonly params?: { readonly [name: string]: string };
 }
 
 export interface HttpAuditor {

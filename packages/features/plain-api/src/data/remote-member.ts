@@ -83,10 +83,9 @@ async function connect(calls: Calls, member: pb.Member) {
       return { channel, metadata, status: await verifiedStatus(calls, remote, metadata) };
     } catch (error) {
       const isDenied = error instanceof CallFailure && error.status === GrpcStatus.PermissionDenied;
-      const needsLogin =
-        metadata.length === 0 && error instanceof CallFailure && LOGIN_REQUIRED.has(error.status);
+      const needsLogin = error instanceof CallFailure && LOGIN_REQUIRED.has(error.status);
       const advice = needsLogin
-        ? " (a certificate cannot be forwarded; use a password or etcdctl)"
+        ? ` (${metadata.length === 0 ? "a certificate cannot be forwarded to this member; sign in with a password" : "sign in again"}, or run etcdctl --endpoints=${url})`
         : "";
       failures.push(
         `${url}: ${isDenied ? "permission denied" : (error as Error).message}${advice}`,

@@ -70,7 +70,7 @@ export const builtInRoutes: readonly Route[] = [
   leases.createLease, leases.listLeases, leases.getLease, leases.renew, leases.revoke,
   locks.acquire, locks.inspect, locks.release, locks.listQueues,
   watch.watch, watch.poll,
-  session.login, session.me,
+  session.login, session.logout, session.me,
   getCluster, getStats, getStatsHistory,
   administration.rpc, administration.snapshot,
   openApi, problemType,

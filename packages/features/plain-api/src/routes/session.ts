@@ -1,4 +1,4 @@
-/** /login and /me: get a token, and find out what the caller may do. */
+/** /login, /logout and /me: get and revoke a token, and find out what the caller may do. */
 
 import { auth } from "@kvorum/client";
 import {
@@ -13,6 +13,8 @@ import {
   route,
   schema,
 } from "@kvorum/feature-kit";
+import { tokenIndex } from "@kvorum/store";
+import { revokeToken } from "../data/peer-maintenance.ts";
 
 export const login = route({
   id: "login",
@@ -30,6 +32,32 @@ export const login = route({
     if (name === undefined || password === undefined) throw fields.error("needs user and password");
     const { token } = await calls.call(auth.authenticate, { name, password });
     return jsonReply(200, { token });
+  },
+});
+
+export const logout = route({
+  id: "logout",
+  method: "POST",
+  path: "/logout",
+  summary: "Revoke the token of this request",
+  query: {},
+  responses: {
+    200: jsonResponse(
+      "`stillValidOn` names the members that accept the token until it expires: Go members, unreachable members, and all members for a JWT",
+      schema.object({ stillValidOn: schema.array(schema.string) }),
+    ),
+  },
+  isAllowedReadOnly: true,
+  isEssential: true,
+  audit: () => ({ verb: "auth" }),
+  async handle({ calls: { host, caller }, output }) {
+    const token = caller.metadata?.find(([name]) => name === "token")?.[1];
+    if (token === undefined) return jsonReply(200, { stillValidOn: [] });
+    const members =
+      tokenIndex(token) === null
+        ? host.replica.members()
+        : await output.budget.withRemoteSlot(() => revokeToken(host, token));
+    return jsonReply(200, { stillValidOn: members.map(({ name, ID }) => name || ID.toString(16)) });
   },
 });
 

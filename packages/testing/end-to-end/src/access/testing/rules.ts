@@ -47,6 +47,7 @@ const ROUTES: Readonly<Record<Rule, readonly string[]>> = {
   ],
   user: [
     "GET /example/stats",
+    "POST /api/v1/logout",
     ...grpc("Schemas", "Check"),
     "POST /api/v1/schemas/check",
     ...http("/api/v1/", "GET me", "GET cluster", "GET stats", "GET stats/history", "GET lock-queues", "GET maintenance"),
