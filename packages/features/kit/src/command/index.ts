@@ -1,5 +1,6 @@
 /** The code that the subcommands of `kvorum` share. */
 
+export { hasValue, isSuperseded, statesBetween, transactionsOf } from "@kvorum/key-formats/planner";
 export { adminMethod } from "../calls/admin-call.ts";
 export { canonicalTime, parsePastTime } from "../parse-time.ts";
 export { addRecord, RECORD_ROLES, readRecords, removeRecord } from "../records/records.ts";
@@ -18,7 +19,6 @@ export { clientPerEndpoint } from "./endpoint-clients.ts";
 export { diffLines } from "./line-diff.ts";
 export { type Block, jsonText, printable } from "./output.ts";
 export {
-  hasValue,
   hidingWords,
   maxWriteBytes,
   type Pair,
@@ -35,7 +35,6 @@ export {
   type PastReader,
   readKeys,
   readPages,
-  transactionsOf,
   writeBytes,
   writeGuarded,
 } from "./write-back.ts";

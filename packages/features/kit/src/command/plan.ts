@@ -1,13 +1,14 @@
 /** Collects and prints the differences between the cluster and a wanted state. */
 
-import { bytesToText, equalBytes } from "@kvorum/base";
+import { bytesToText } from "@kvorum/base";
 import { count } from "@kvorum/command-kit";
 import { splitHeader } from "@kvorum/key-formats/consul";
+import { actionOf, guardOf, hasValue, transactionsOf } from "@kvorum/key-formats/planner";
 import { isQueueKey } from "@kvorum/key-formats/queue";
 import type { mvccpb } from "@kvorum/proto";
 import { diffLines } from "./line-diff.ts";
 import type { Session } from "./session.ts";
-import { hasLease, transactionsOf, writeBytes } from "./write-back.ts";
+import { hasLease, writeBytes } from "./write-back.ts";
 
 /** The text output lists at most this many keys per action. The JSON output lists all keys. */
 const LISTED_KEYS = 128;
@@ -62,11 +63,6 @@ export interface Plan<Source> {
   /** Whether a key of a queue is missing, and will not be created. */
   readonly skipsDeletedJobs: boolean;
   readonly json: object;
-}
-
-export function hasValue(entry: mvccpb.KeyValue | undefined, value: Uint8Array | null): boolean {
-  if (entry === undefined) return value === null;
-  return value !== null && equalBytes(entry.value, value);
 }
 
 /** Returns the reason why the key must not be written, if there is one. */
@@ -128,14 +124,14 @@ export async function readPlan<Source>(
       unchanged++;
       continue;
     }
-    const put = current === undefined ? "create" : update;
-    const action = skipOf(pair) ?? (wanted === null ? "delete" : put);
+    const write = actionOf(current, wanted);
+    const action = skipOf(pair) ?? (write === "update" ? update : write);
     // Copy the key, so that it does not retain the response.
     const key = Buffer.from(pair.key);
     const step = {
       key,
       source,
-      modRevision: current?.modRevision ?? 0,
+      modRevision: guardOf(current),
       bytes: writeBytes(key, wanted),
     };
     if (steps.get(action)!.push(step) > LISTED_KEYS) continue;

@@ -1,11 +1,10 @@
 /** Reads keys from a past state, and writes them back in guarded transactions. */
 
 import { type Client, kv } from "@kvorum/client";
+import { type GuardedWrite, TXN_OPERATIONS } from "@kvorum/key-formats/planner";
 import { type Init, type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { type Interval, keyAfter, toRequest } from "../calls/ranges.ts";
 
-/** etcd's default `--max-txn-ops`. */
-const TXN_OPERATIONS = 128;
 /** An upper bound for the encoding of one guard and one operation, without their keys and value. */
 const OPERATION_BYTES = 48;
 
@@ -13,14 +12,6 @@ const OPERATION_BYTES = 48;
 export type PastReader = (
   range: Pick<pb.RangeRequest, "key" | "rangeEnd" | "limit">,
 ) => Promise<pb.RangeResponse>;
-
-export interface GuardedWrite {
-  readonly key: Uint8Array;
-  /** Null deletes the key. */
-  readonly value: Uint8Array | null;
-  /** The mod revision that the key must still have, or 0 if the key must not exist. */
-  readonly modRevision: number;
-}
 
 /** Yields the keys in order, in pages that one transaction can read. */
 export async function* readPages(read: PastReader, { start, end }: Interval) {
@@ -63,30 +54,10 @@ export const hasLease = (entry: mvccpb.KeyValue | undefined): boolean =>
 export const writeBytes = (key: Uint8Array, value: Uint8Array | null): number =>
   2 * key.length + (value?.length ?? 0) + OPERATION_BYTES;
 
-/** Groups items into transactions. An item that exceeds `maxBytes` gets its own. */
-export function transactionsOf<Item>(
-  items: Iterable<Item>,
-  maxBytes: number,
-  bytesOf: (item: Item) => number,
-): Item[][] {
-  const groups: Item[][] = [];
-  let bytes = 0;
-  for (const item of items) {
-    bytes += bytesOf(item);
-    const last = groups.at(-1);
-    if (last !== undefined && last.length < TXN_OPERATIONS && bytes <= maxBytes) last.push(item);
-    else {
-      groups.push([item]);
-      bytes = bytesOf(item);
-    }
-  }
-  return groups;
-}
-
 /** Writes all keys in one transaction, and returns its revision. Returns null if a guard failed. */
 export async function writeGuarded(
   client: Client,
-  writes: readonly GuardedWrite[],
+  writes: readonly GuardedWrite<Uint8Array>[],
 ): Promise<number | null> {
   const { succeeded, header } = await client.unary(kv.txn, {
     compare: writes.map(guardOf),
@@ -97,7 +68,7 @@ export async function writeGuarded(
   return succeeded ? header!.revision : null;
 }
 
-function guardOf({ key, modRevision }: GuardedWrite): Init<pb.Compare> {
+function guardOf({ key, modRevision }: GuardedWrite<Uint8Array>): Init<pb.Compare> {
   const result = pb.CompareResult.EQUAL;
   return modRevision === 0
     ? { key, result, target: pb.CompareTarget.CREATE, createRevision: 0n }

@@ -3,7 +3,13 @@
 import { compareBytes } from "@kvorum/base";
 import type { Client } from "@kvorum/client";
 import type { Interval } from "@kvorum/feature-kit";
-import { entriesAt, hasLease, type Pair, skippingQueue } from "@kvorum/feature-kit/command";
+import {
+  entriesAt,
+  hasLease,
+  type Pair,
+  skippingQueue,
+  statesBetween,
+} from "@kvorum/feature-kit/command";
 import type { mvccpb } from "@kvorum/proto";
 
 type Entry = mvccpb.KeyValue | undefined;
@@ -30,13 +36,6 @@ export async function* pairsBetween(
 ): AsyncGenerator<PastPair> {
   const pasts = entriesAt(client, keys, sourceRevision);
   const currents = entriesAt(client, keys, planRevision);
-  let past = (await pasts.next()).value;
-  let current = (await currents.next()).value;
-  while (past !== undefined || current !== undefined) {
-    const order = past && current ? compareBytes(past.key, current.key) : past ? -1 : 1;
-    const [before, after] = [order <= 0 ? past : undefined, order >= 0 ? current : undefined];
-    yield skippingQueue(pairOf((before ?? after)!.key, before, after, sourceRevision));
-    if (order <= 0) past = (await pasts.next()).value;
-    if (order >= 0) current = (await currents.next()).value;
-  }
+  for await (const { key, past, current } of statesBetween(pasts, currents, compareBytes))
+    yield skippingQueue(pairOf(key, past, current, sourceRevision));
 }

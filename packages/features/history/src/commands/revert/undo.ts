@@ -6,6 +6,7 @@ import { badArguments } from "@kvorum/command-kit";
 import { type Interval, toRequest } from "@kvorum/feature-kit";
 import {
   hasValue,
+  isSuperseded,
   readKeys,
   type Session,
   skippingQueue,
@@ -70,9 +71,8 @@ export async function* pairsOfRuns(
     const planned = planRevision === null ? results : await read(planRevision);
     for (const [i, { key, before }] of group.entries()) {
       const pair = pairOf(key, pasts[i], results[i], before);
-      const isSuperseded =
-        planned[i]?.modRevision !== results[i]?.modRevision && !hasValue(results[i], pair.wanted);
-      if (isSuperseded) yield { ...pair, current: planned[i], skip: "changed" };
+      if (isSuperseded(results[i], planned[i]) && !hasValue(results[i], pair.wanted))
+        yield { ...pair, current: planned[i], skip: "changed" };
       // The user has named the revision of a deletion, so its jobs are restored.
       else yield pair.current === undefined ? pair : skippingQueue(pair);
     }
