@@ -278,6 +278,11 @@ test("an invalid source or flag prevents every write", async (t) => {
     ["- --check", "b: 1", /cannot be combined/],
     ["- --format xml", "", /must be one of/],
     ["- --format csv", "b,1", /Row 1 .*"key" and "value"/],
+    [
+      "- --format csv",
+      "Name, intern;Wert\ns3/a;1,5",
+      /by commas or by semicolons.*"key,value" or "key;value"/,
+    ],
     ["- --format csv", "key,value\nb,", /Row 2 .*--empty-values/],
     ["-", JSON.stringify({ b: 1, c: "x".repeat(1.5 * 2 ** 20) }), /"c" is .* too large/],
     [huge, "", /limited to 192 MiB/],

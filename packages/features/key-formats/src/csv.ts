@@ -1,5 +1,6 @@
 /** Reads CSV (RFC 4180) with the separators and line endings that spreadsheets write. */
 
+import { type Separator, SeparatorError } from "./format-error.ts";
 import { TOO_MANY_KEYS } from "./limits.ts";
 import { isHeading } from "./sheet.ts";
 
@@ -9,12 +10,12 @@ const MAX_CELLS = 2 ** 25;
 /** The separator is detected in this many characters. */
 const SAMPLE_CHARS = 4 << 20;
 
-/** @throws Error if a quoted cell is malformed. */
-export function parseCsv(file: string): string[][] {
+/** @throws Error if a quoted cell is malformed, or if the separator is ambiguous. */
+export function parseCsv(file: string, chosen?: Separator): string[][] {
   // Excel's way to declare the separator.
   const [hint = "", declared] = /^sep=([,;\t|])(?:\r\n?|\n)/i.exec(file) ?? [];
   const text = file.slice(hint.length);
-  const separator = declared ?? detectSeparator(text.slice(0, SAMPLE_CHARS));
+  const separator = declared ?? chosen ?? detectSeparator(text.slice(0, SAMPLE_CHARS));
   const cell = RegExp(
     `(?:"([^"]*(?:""[^"]*)*)"|((?!")[^${separator}\\r\\n]*))([${separator}]|\\r\\n?|\\n|$)`,
     "y",
@@ -32,14 +33,27 @@ export function parseCsv(file: string): string[][] {
   }
 }
 
-/** Returns the separator of the headings, or else the one that most rows have outside quotes. */
+/**
+ * Returns the separator of the headings, or else the one that most rows have outside quotes.
+ * @throws SeparatorError if another one is as frequent, or is in every row below some title rows.
+ */
 function detectSeparator(text: string): string {
   const bare = text.replace(/"[^"]*"/g, (cell) => cell.replace(/\W/g, ""));
   const rows = bare.split(/[\r\n]+/, 1000);
-  const candidates = [...new Set(rows.join("").match(/[,;\t]/g))];
+  const candidates = [...new Set(rows.join("").match(/[,;\t]/g))] as Separator[];
   const count = (one: string) => rows.filter((row) => row.includes(one)).length;
   candidates.sort((a, b) => count(b) - count(a));
-  return (
-    candidates.find((one) => rows.some((row) => isHeading(row.split(one)))) ?? candidates[0] ?? ","
-  );
+  for (const row of rows) {
+    const found = candidates.find((one) => isHeading(row.split(one)));
+    if (found !== undefined) return found;
+  }
+  const split = rows.filter((row) => /[,;\t]/.test(row));
+  const fits = (one: Separator) => {
+    const titles = split.findIndex((row) => row.includes(one));
+    const isInTable = titles + count(one) === split.length && titles <= count(one);
+    return isInTable || count(one) === count(candidates[0]!);
+  };
+  const fitting = candidates.filter(fits);
+  if (fitting.length > 1) throw new SeparatorError(fitting);
+  return fitting[0] ?? ",";
 }

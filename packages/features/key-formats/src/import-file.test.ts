@@ -198,3 +198,15 @@ test("a format that only resembles YAML is rejected", () => {
   assert.deepEqual(keys("{a: {b: http://c/*}}", "-"), ["a/b"]);
   assert.deepEqual(keys("{a:b: //c}", "a.json5", "yaml"), ["a:b"]);
 });
+
+test("a separator is not guessed if another one also fits", () => {
+  const rows = (text: string, separator?: ";") =>
+    parseImport(Buffer.from(text), "k.csv", { separator }).rows!.at(-1);
+  for (const title of ["Name, intern;Wert", "Prices, net"]) {
+    const text = `${title}\ns3/a;1,5`;
+    assert.throws(() => rows(text), /by commas or by semicolons/);
+    assert.deepEqual(rows(text, ";"), ["s3/a", "1,5"]);
+  }
+  for (const start of ["key;value", "sep=;\nName, intern;Wert", 'a;1\nb;"2,5"'])
+    assert.deepEqual(rows(`${start}\ns3/a;1,5`), ["s3/a", "1,5"]);
+});
