@@ -2,7 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { basic, enableAuth, type PlainClient, startWithApi } from "@kvorum/testkit/features";
 
-type Item = { key: string; revision: number; type: string; value: string; count: number };
+type Item = {
+  key: string;
+  revision: number;
+  type: string;
+  value: string;
+  count: number;
+  previous: unknown;
+};
 
 /** Follows `cursor` or `before` to the last page, and returns the items in `field`. */
 async function allPages(api: PlainClient, line: string, field: string): Promise<Item[]> {
@@ -42,6 +49,9 @@ test("the pages of a timeline are the changes of a watch in reverse, down to the
   await api.send("POST /rpc/kv/compaction", { body: { revision: 12 } });
   const kept = watched.filter(({ revision }) => revision > 12 && revision < 30);
   assert.deepEqual(describeAll(await timeline("limit=1&before=30")), describeAll(kept).reverse());
+  const replayed = (await api.send("GET /changes?prefix=a/&after=12&previous=true")).json.changes;
+  const replaced = (changes: Item[]) => changes.map(({ previous }) => previous);
+  assert.deepEqual(replaced(await timeline("previous=true")), replaced(replayed).reverse());
 });
 
 test("deletions list the keys that are still absent, until they are compacted", async (t) => {

@@ -83,7 +83,12 @@ function* newestKeys(
 /** Returns the changes before `before` as serialized JSON, newest first. */
 export function* readTimeline(
   calls: Calls,
-  page: Selection & EntryOptions & { readonly before: Position; readonly after: number },
+  page: Selection &
+    EntryOptions & {
+      readonly before: Position;
+      readonly after: number;
+      readonly previous: boolean;
+    },
 ): Generator<void, { changes: string[]; next: Position | null }> {
   const { replica } = calls.host;
   // The newest N changes belong to at most N keys. One more shows whether there is another page.
@@ -99,9 +104,14 @@ export function* readTimeline(
       entry === null
         ? deletionJson(key, revision, page)
         : { type: "put", ...entryJson(entry, page) };
-    changes.push(JSON.stringify(json));
-    bytes += changes.at(-1)!.length;
     const previous = replica.keys.changeBefore(key, revision);
+    const replaced = page.previous && {
+      previous: previous?.entry
+        ? entryJson(previous.entry, { maxValueBytes: page.maxValueBytes })
+        : null,
+    };
+    changes.push(JSON.stringify({ ...json, ...replaced }));
+    bytes += changes.at(-1)!.length;
     if (previous !== null) {
       const position = { key, revision: previous.revision };
       queue.splice(queue.findLastIndex((one) => byPosition(one, position) < 0) + 1, 0, position);

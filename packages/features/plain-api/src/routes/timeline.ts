@@ -63,6 +63,7 @@ export const getTimeline = route({
     until,
     since,
     cursor,
+    previous: parameter.boolean("Add the entry that each change replaced, or null."),
     values: parameter.boolean("With false, changes have `size` instead of a value."),
     maxValueBytes: parameter.integer("Changes with a longer value have `size` instead.", 0),
   },
@@ -87,6 +88,7 @@ export const getTimeline = route({
     const job = readTimeline(calls, {
       ...selected,
       ...entryOptions(query),
+      previous: query.previous === true,
       before,
       after: afterOf({ query, exchange, calls }) ?? 0,
       revisionTimes: revisionTimesOf(calls.host),
