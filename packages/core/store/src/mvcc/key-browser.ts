@@ -206,9 +206,11 @@ export class KeyBrowser {
   changeBefore(key: Uint8Array, revision: number): KeyChange | null {
     const { index, compactRevision } = this.#mvcc;
     const id = index.find(key, 0, key.length);
-    if (id < 0 || revision <= compactRevision) return null;
-    const entry = this.read(key, revision - 1);
-    if (entry !== null) return { revision: entry.modRevision, entry };
+    if (id < 0) return null;
+    // A compaction keeps the version that was current at its revision, however old that is.
+    const entry = this.read(key, Math.max(revision - 1, compactRevision));
+    if (entry !== null)
+      return entry.modRevision < revision ? { revision: entry.modRevision, entry } : null;
     index.foundMain = 0;
     index.findAt(id, revision - 1);
     // A tombstone below the compacted revision stays in the index until the compactor prunes it.

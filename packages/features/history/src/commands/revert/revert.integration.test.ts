@@ -195,6 +195,33 @@ test("printed commands survive any key, and a compaction points to the backup", 
   assert.deepEqual([exit, words], [1, [...undelete, key]]);
 });
 
+test("the version that a compaction has kept is listed, and can be restored", async (t) => {
+  const { url, etcd, api, revert, follow, put, state } = await start(t);
+  const lost = await put("h/k", "first");
+  const kept = await put("h/k", "good");
+  await put("other", "1");
+  await etcd.maintenance.compact(await put("other", "2"));
+  const bad = await put("h/k", "bad");
+  const revisionsBefore = async (before: number) => {
+    const { json } = await api.send(`GET /history/h/k?before=${before}`);
+    return json.changes.map(({ revision }: { revision: number }) => revision);
+  };
+  assert.deepEqual(await revisionsBefore(bad + 1), [bad, kept]);
+  assert.deepEqual(await revisionsBefore(kept + 1), [kept]);
+  assert.deepEqual(await revisionsBefore(kept), []);
+  const { stdout } = await kvorum(["history", `--endpoints=${url}`, "h/k", "--diff"]);
+  assert.match(stdout, RegExp(`Revision ${kept}.*\\+good`, "s"));
+
+  for (const words of [
+    ["h/k", `--revision=${lost}`],
+    ["h/", "--prefix", `--revision=${kept}`],
+  ])
+    assert.match((await revert(...words)).stderr, /does not reach back/);
+  const applied = await follow(await revert("h/k", `--revision=${kept}`));
+  assert.equal((await state())["h/k"], "good", applied.stderr);
+  assert.match((await revert("h/k", `--revision=${kept}`)).stdout, /nothing to write/);
+});
+
 test("the command that finishes an interrupted revert precedes the first write", async (t) => {
   const { url, etcd, follow, put, state } = await start(t);
   for (const key of ["a", "b"]) await put(key, "good");

@@ -19,7 +19,7 @@ import {
 } from "@kvorum/feature-kit/command";
 import { prefixHint } from "../prefix-hint.ts";
 import { keepingNew, type PastPair, pairsBetween } from "./pairs.ts";
-import { revisionsAt } from "./source-revision.ts";
+import { readableRevision, revisionsAt } from "./source-revision.ts";
 import { pairsOfRuns, parseRuns, type Runs } from "./undo.ts";
 
 type Source =
@@ -119,13 +119,17 @@ async function comparisonOf(revert: Revert, source: Source): Promise<Comparison>
       ? Math.min(await certainRevision(revert, source), current)
       : checked(source.revision);
   if (planRevision < revision) throw badArguments("--plan-revision must not precede --revision");
+  // For a prefix, a compaction has also discarded the keys that were deleted before it.
+  const readable = flags.bool("prefix")
+    ? revision
+    : await readableRevision(session, client, keys.start, revision);
   return {
     title: `Reverting from revision ${planRevision} to revision ${revision}`,
     fields: { revision, planRevision },
     flags: ["--revision", `${revision}`],
     planRevision,
     sourceRevision: revision,
-    pairs: pairsBetween(client, keys, revision, planRevision),
+    pairs: pairsBetween(client, keys, readable, planRevision),
   };
 }
 

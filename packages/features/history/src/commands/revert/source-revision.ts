@@ -1,13 +1,13 @@
-/** Converts `--time` to the revisions that may have been current then. */
+/** Finds the revision from which a revert reads its values. */
 
 import { GrpcStatus } from "@kvorum/base";
-import { type Client, ClientError } from "@kvorum/client";
+import { type Client, ClientError, kv } from "@kvorum/client";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
-import type { PossibleRevisions } from "@kvorum/feature-kit";
+import { ofKey, type PossibleRevisions, toRequest } from "@kvorum/feature-kit";
 import { adminMethod, type Session } from "@kvorum/feature-kit/command";
 import { TIMES_CALL, type TimesResponse } from "../../times-call.ts";
 import { connect, endpointUrls, escapeBytes, StatusError } from "../plain-api.ts";
-import { reasonWithoutTimes } from "../watch-source.ts";
+import { readAt, reasonWithoutTimes, watchUntil } from "../watch-source.ts";
 
 /**
  * Returns null if the time precedes the history that the member knows.
@@ -28,6 +28,30 @@ export async function revisionsAt(
     const message = `revision times are unavailable, so use --revision: ${reasonWithoutTimes(error, result)}`;
     throw new CommandError(ExitCode.Error, message, error);
   }
+}
+
+/**
+ * Returns the revision of the last compaction if that has kept the version that `key` had at the
+ * earlier `revision`. Otherwise returns `revision`.
+ */
+export async function readableRevision(
+  session: Session,
+  client: Client,
+  key: Uint8Array,
+  revision: number,
+): Promise<number> {
+  try {
+    await client.unary(kv.range, { key, revision, countOnly: true });
+    return revision;
+  } catch (error) {
+    if (!(error instanceof ClientError && error.code === "Compacted")) throw error;
+  }
+  // Only a watch reports the revision of the compaction.
+  const span = { start: revision, end: revision };
+  const compactedAt = await watchUntil(session, client, toRequest(ofKey(key)), span, () => {});
+  if (compactedAt === null) return revision;
+  const retained = await readAt(client, key, compactedAt);
+  return retained !== undefined && retained.modRevision <= revision ? compactedAt : revision;
 }
 
 /** Returns a string with the reason if no endpoint has responded with the revisions. */
