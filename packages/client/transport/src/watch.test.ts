@@ -389,13 +389,34 @@ test("a watch rejected for a non-renewable token does not affect other watches",
   assert.equal((await take(served, 1))[0]!.events[0]!.kv?.modRevision, 6);
 });
 
+test("WatchConnection.watch() requests fragments only after a response was too large", async () => {
+  const { connection, nextStream } = scripted();
+  const tooLarge = { status: 8, message: "grpc: received message larger than max (9 vs. 8)" };
+  const opened = nextStream();
+  const taken = take(connection.watch({ key: bytes("k") }), 2);
+  const first = await opened;
+  await settled();
+  assert.equal(requests(first)[0]!.createRequest?.fragment, false);
+  first.deliver(created(0n));
+  first.deliver(event(6));
+  await settled();
+  const reopened = nextStream();
+  first.fail(tooLarge);
+  const second = await reopened;
+  await settled();
+  const { fragment, startRevision } = requests(second)[0]!.createRequest!;
+  assert.deepEqual({ fragment, startRevision }, { fragment: true, startRevision: 7 });
+  // A fragment can also exceed the limit.
+  second.fail(tooLarge);
+  await assert.rejects(taken, { description: tooLarge.message });
+});
+
 test("WatchConnection.watch() reassembles fragments and discards incomplete ones on reconnect", async () => {
   const { connection, nextStream } = scripted();
   const opened = nextStream();
   const taken = take(connection.watch({ key: bytes("k"), startRevision: 7 }), 1);
   const first = await opened;
   await settled();
-  assert.equal(requests(first)[0]!.createRequest?.fragment, true);
   const part = (sub: string, fragment: boolean) =>
     pb.encodeWatchResponse({
       header: { revision: 7 },
