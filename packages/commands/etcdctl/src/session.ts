@@ -108,8 +108,7 @@ export class Session {
   }
 
   display(rendering: Rendering): void {
-    const bytes = render(this.format, rendering);
-    if (bytes.length > 0) this.terminal.writeOut(bytes);
+    render(this.format, rendering, (bytes) => this.terminal.writeOut(bytes));
   }
 
   close(): void {

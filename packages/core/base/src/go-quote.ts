@@ -4,33 +4,19 @@
  */
 
 import { byteToText, codePoint, sequenceLength, textToBytes } from "./byte-text.ts";
+import { bytesToUtf8 } from "./bytes.ts";
 
-const SHORT_ESCAPES: { readonly [code: number]: string } = {
-  7: "\\a",
-  8: "\\b",
-  9: "\\t",
-  10: "\\n",
-  11: "\\v",
-  12: "\\f",
-  13: "\\r",
-  34: '\\"',
-  92: "\\\\",
-};
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+/** The letters that escape the characters from BEL to CR. */
+const CONTROL_LETTERS = "abtnvfr";
+const BEL = 7;
+const HEX_DIGITS = "0123456789abcdef";
 
 /** Returns `bytes` in double quotes. Printable Unicode is kept and everything else is escaped. */
 export function quoteBytes(bytes: Uint8Array): string {
-  let result = '"';
-  for (let i = 0; i < bytes.length;) {
-    const length = sequenceLength(bytes, i);
-    if (length === 0) {
-      result += `\\x${hex(bytes[i]!, 2)}`;
-      i++;
-      continue;
-    }
-    result += quoteCodePoint(codePoint(bytes, i, length));
-    i += length;
-  }
-  return `${result}"`;
+  const target = Buffer.allocUnsafe(maxQuotedBytes(bytes));
+  return bytesToUtf8(target.subarray(0, writeQuoted(target, 0, bytes)));
 }
 
 /** Like `quoteBytes`, for a string in the encoding of byte-text.ts. */
@@ -38,25 +24,64 @@ export function quoteText(text: string): string {
   return quoteBytes(textToBytes(text));
 }
 
-function quoteCodePoint(code: number): string {
-  const short = SHORT_ESCAPES[code];
-  if (short !== undefined) return short;
-  if (code < 0x20 || code === 0x7f) return `\\x${hex(code, 2)}`;
-  const character = String.fromCodePoint(code);
-  if (code < 0x7f || isPrintable(character)) return character;
-  return code < 0x10000 ? `\\u${hex(code, 4)}` : `\\U${hex(code, 8)}`;
+/** The space that `writeQuoted` needs at most. */
+export function maxQuotedBytes(bytes: Uint8Array): number {
+  return 4 * bytes.length + 2;
 }
+
+/** Writes the result of `quoteBytes` as UTF-8 at `position`, and returns the position after it. */
+export function writeQuoted(target: Uint8Array, position: number, bytes: Uint8Array): number {
+  target[position++] = QUOTE;
+  for (let i = 0; i < bytes.length;) {
+    const byte = bytes[i]!;
+    if (byte >= 0x20 && byte < 0x7f) {
+      if (byte === QUOTE || byte === BACKSLASH) target[position++] = BACKSLASH;
+      target[position++] = byte;
+      i++;
+    } else if (byte >= BEL && byte < BEL + CONTROL_LETTERS.length) {
+      target[position++] = BACKSLASH;
+      target[position++] = CONTROL_LETTERS.charCodeAt(byte - BEL);
+      i++;
+    } else {
+      const length = sequenceLength(bytes, i);
+      const code = length > 1 ? codePoint(bytes, i, length) : byte;
+      const end = i + (length || 1);
+      if (length <= 1) position = writeEscape(target, position, "x", code);
+      else if (isPrintable(code)) while (i < end) target[position++] = bytes[i++]!;
+      else position = writeEscape(target, position, length < 4 ? "u" : "U", code);
+      i = end;
+    }
+  }
+  target[position++] = QUOTE;
+  return position;
+}
+
+/** Writes an escape such as `\x0a` at `position`, and returns the position after it. */
+export function writeEscape(
+  target: Uint8Array,
+  position: number,
+  letter: "x" | "u" | "U",
+  code: number,
+): number {
+  target[position++] = BACKSLASH;
+  target[position++] = letter.charCodeAt(0);
+  for (let shift = letter === "x" ? 4 : letter === "u" ? 12 : 28; shift >= 0; shift -= 4) {
+    target[position++] = HEX_DIGITS.charCodeAt((code >> shift) & 15);
+  }
+  return position;
+}
+
+/** For each code point: 1 if it is printable, -1 if it is not, and 0 until it has been tested. */
+let printable: Int8Array | undefined;
 
 /**
  * The regex is not a module constant because its Unicode classes would add a millisecond to
  * startup.
  */
-function isPrintable(character: string): boolean {
-  return /^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u.test(character);
-}
-
-function hex(value: number, digits: number): string {
-  return value.toString(16).padStart(digits, "0");
+function isPrintable(code: number): boolean {
+  printable ??= new Int8Array(0x11_0000);
+  printable[code] ||= /^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u.test(String.fromCodePoint(code)) ? 1 : -1;
+  return printable[code] === 1;
 }
 
 /**

@@ -28,7 +28,17 @@ export { type Crc32c, carryCrc32c, crc32c, crc32cRange } from "./crc32c.ts";
 export { isWithinEdits } from "./edit-distance.ts";
 export { messageOf } from "./error-message.ts";
 export { missingGoFixes, nextPatchRelease } from "./go-patch-releases.ts";
-export { jsonString, jsonStrings, quoteBytes, quotedEnd, quoteText, unquote } from "./go-quote.ts";
+export {
+  jsonString,
+  jsonStrings,
+  maxQuotedBytes,
+  quoteBytes,
+  quotedEnd,
+  quoteText,
+  unquote,
+  writeEscape,
+  writeQuoted,
+} from "./go-quote.ts";
 export {
   formatDuration,
   parseBool,

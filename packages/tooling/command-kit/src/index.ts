@@ -25,16 +25,23 @@ export { clampToCounter, FlagError, FlagSet, type FlagSpec } from "./flags.ts";
 export { commandHelp, helpText, optionsText, pathName, usageText } from "./help.ts";
 export { helpFlag } from "./help-flag.ts";
 export { type LogEntry, logLine } from "./json-log.ts";
-export { type JsonOptions, jsonBytes, jsonMembers, jsonMessage, jsonString } from "./json-text.ts";
+export {
+  type JsonOptions,
+  jsonBytes,
+  jsonMembers,
+  jsonMessage,
+  jsonString,
+  writeJson,
+} from "./json-text.ts";
 export {
   messageRendering,
   OUTPUT_FORMATS,
-  Output,
   type OutputFormat,
   type Rendering,
   render,
   selectedFormat,
 } from "./output.ts";
+export type { Output } from "./output-buffer.ts";
 export { ProcessTerminal, processArguments } from "./process-terminal.ts";
 export { Progress } from "./progress.ts";
 export { requireArguments, requireFlags } from "./requirements.ts";

@@ -5,7 +5,9 @@
  * 8.3).
  */
 
+import { bytesToUtf8 } from "@kvorum/base";
 import { type FieldDescriptor, isLeftOut, type MessageDescriptor } from "@kvorum/proto";
+import { Output } from "./output-buffer.ts";
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: JSON escapes them
 const ESCAPED = /["\\\u0000-\u001f<>&\u2028\u2029\ud800-\udfff]/gu;
@@ -30,8 +32,7 @@ export function jsonString(text: string): string {
 }
 
 export function jsonBytes(bytes: Uint8Array): string {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  return `"${buffer.toString("base64")}"`;
+  return `"${bytes.toBase64()}"`;
 }
 
 export interface JsonOptions {
@@ -41,84 +42,73 @@ export interface JsonOptions {
 
 const NO_OPTIONS: JsonOptions = {};
 
-/** Formats a message as a JSON object. */
-export function jsonMessage(
-  descriptor: MessageDescriptor,
-  message: object,
-  options: JsonOptions = NO_OPTIONS,
-): string {
-  const members = jsonMembers(descriptor, message, options);
-  return `{${members.join(",")}}`;
-}
-
-/**
- * Like jsonMessage(), but returns the JSON in chunks, because a JavaScript string is limited to
- * half a gigabyte.
- */
-export function jsonChunks(
-  descriptor: MessageDescriptor,
-  message: object,
-  options: JsonOptions = NO_OPTIONS,
-): string[] {
-  const chunks: string[] = [];
-  for (const member of membersInChunks(descriptor, message, options)) {
-    chunks.push(chunks.length === 0 ? "{" : ",");
-    for (const chunk of member) chunks.push(chunk);
-  }
-  if (chunks.length === 0) chunks.push("{");
-  chunks.push("}");
-  return chunks;
+/** Formats a small message as a JSON object. */
+export function jsonMessage(descriptor: MessageDescriptor, message: object): string {
+  let json = "";
+  const output = new Output((bytes) => (json += bytesToUtf8(bytes)));
+  writeJson(output, descriptor, message);
+  output.flush();
+  return json;
 }
 
 /** Returns the JSON members of a message, for objects that embed the message. */
-export function jsonMembers(
+export function jsonMembers(descriptor: MessageDescriptor, message: object): string[] {
+  const members = jsonMessage(descriptor, message).slice(1, -1);
+  return members === "" ? [] : [members];
+}
+
+/** Prints a message as a JSON object. It may exceed the maximum length of a string. */
+export function writeJson(
+  output: Output,
   descriptor: MessageDescriptor,
   message: object,
   options: JsonOptions = NO_OPTIONS,
-): string[] {
-  return membersInChunks(descriptor, message, options).map((chunks) => chunks.join(""));
-}
-
-/** Returns the chunks of each JSON member. A repeated field has one chunk per item. */
-function membersInChunks(
-  descriptor: MessageDescriptor,
-  message: object,
-  options: JsonOptions,
-): string[][] {
-  const members: string[][] = [];
+): void {
   const values = message as { readonly [name: string]: unknown };
+  let opening = '{"';
   for (const field of descriptor.fields) {
     const value = values[field.local];
     if (isLeftOut(field, value)) continue;
-    const name = `${jsonString(field.name)}:`;
-    if (field.repeated) {
-      const chunks = [`${name}[`];
-      for (const item of value as readonly unknown[]) {
-        chunks.push(`${chunks.length === 1 ? "" : ","}${jsonValue(field, item, options)}`);
-      }
-      chunks.push("]");
-      members.push(chunks);
-      continue;
-    }
-    const member = name + jsonValue(field, value, options);
+    output.text(opening);
+    opening = ',"';
     // Go encodes a oneof as a nested object under the oneof's name.
-    members.push([field.oneof === null ? member : `"${goName(field.oneof)}":{${member}}`]);
+    if (field.oneof !== null) output.text(`${goName(field.oneof)}":{"`);
+    output.text(field.name).text('":');
+    if (field.repeated) writeList(output, field, value as readonly unknown[], options);
+    else writeValue(output, field, value, options);
+    if (field.oneof !== null) output.text("}");
   }
-  return members;
+  output.text(opening === '{"' ? "{}" : "}");
 }
 
-function jsonValue(field: FieldDescriptor, value: unknown, options: JsonOptions): string {
-  switch (field.type) {
-    case "message":
-      return jsonMessage(field.message!(), value as object, options);
-    case "bytes":
-      return jsonBytes(value as Uint8Array);
-    case "string":
-      return jsonString(value as string);
-    default:
-      if (options.hexFields?.has(field.name)) return `"${(value as bigint).toString(16)}"`;
-      return String(value);
+/** @param items - at least one item. */
+function writeList(
+  output: Output,
+  field: FieldDescriptor,
+  items: readonly unknown[],
+  options: JsonOptions,
+): void {
+  for (let i = 0; i < items.length; i++) {
+    writeValue(output.text(i === 0 ? "[" : ","), field, items[i], options);
   }
+  output.text("]");
+}
+
+function writeValue(
+  output: Output,
+  field: FieldDescriptor,
+  value: unknown,
+  options: JsonOptions,
+): void {
+  if (field.type === "message") writeJson(output, field.message!(), value as object, options);
+  else if (field.type === "bytes")
+    output
+      .text('"')
+      .text((value as Uint8Array).toBase64())
+      .text('"');
+  else if (field.type === "string") output.text(jsonString(value as string));
+  else if (options.hexFields?.has(field.name)) output.text(`"${(value as bigint).toString(16)}"`);
+  else output.text(String(value));
 }
 
 function goName(name: string): string {

@@ -4,11 +4,11 @@
  * (docs/spec/etcdctl.md 8).
  */
 
-import { concatBytes, utf8ToBytes } from "@kvorum/base";
 import type { MessageDescriptor } from "@kvorum/proto";
 import { badFeature } from "./exit.ts";
 import type { FlagSet } from "./flags.ts";
-import { type JsonOptions, jsonChunks } from "./json-text.ts";
+import { type JsonOptions, writeJson } from "./json-text.ts";
+import { Output, type Write } from "./output-buffer.ts";
 import { type Cell, tableText } from "./table.ts";
 
 export const OUTPUT_FORMATS = ["simple", "json", "fields", "table", "protobuf"] as const;
@@ -21,29 +21,10 @@ export function selectedFormat(flags: FlagSet): OutputFormat {
   return format;
 }
 
-/** Buffers the text and bytes of one result, so that they can be written together. */
-export class Output {
-  readonly #parts: Uint8Array[] = [];
-
-  line(text: string): void {
-    this.#parts.push(utf8ToBytes(`${text}\n`));
-  }
-
-  bytesLine(bytes: Uint8Array): void {
-    this.#parts.push(bytes, NEWLINE);
-  }
-
-  finish(): Uint8Array {
-    return concatBytes(this.#parts);
-  }
-}
-
-const NEWLINE = Uint8Array.of(10);
-
 export interface Rendering {
   readonly simple: (output: Output) => void;
-  /** Returns the JSON as one string or as chunks. */
-  readonly json: () => string | readonly string[];
+  /** Prints the JSON without a final newline. */
+  readonly json: (output: Output) => void;
   /** Null if the format is not supported. */
   readonly fields: ((output: Output) => void) | null;
   readonly table: (() => { header: readonly string[]; rows: readonly (readonly Cell[])[] }) | null;
@@ -66,55 +47,41 @@ export function messageRendering(
     simple: parts.simple,
     fields: parts.fields,
     table: parts.table ?? null,
-    json: () => jsonChunks(descriptor, message, parts.jsonOptions),
+    json: (output) => writeJson(output, descriptor, message, parts.jsonOptions),
     protobuf: () => descriptor.encode(message),
   };
 }
 
 /**
- * Returns the bytes to print.
+ * Prints a result. A large result is passed to `write` in several chunks.
  *
  * @throws CommandError if the format is not supported for this result.
  */
-export function render(format: OutputFormat, rendering: Rendering): Uint8Array {
+export function render(format: OutputFormat, rendering: Rendering, write: Write): void {
+  const output = new Output(write);
   switch (format) {
-    case "simple": {
-      const output = new Output();
+    case "simple":
       rendering.simple(output);
-      return output.finish();
-    }
+      break;
     case "json":
-      return joinedTexts([rendering.json(), "\n"].flat());
-    case "fields": {
+      rendering.json(output);
+      output.line();
+      break;
+    case "fields":
       if (rendering.fields === null) throw unsupported(format);
-      const output = new Output();
       rendering.fields(output);
-      return output.finish();
-    }
+      break;
     case "table": {
       if (rendering.table === null) throw unsupported(format);
       const { header, rows } = rendering.table();
-      return utf8ToBytes(tableText(header, rows));
+      output.text(tableText(header, rows));
+      break;
     }
     case "protobuf":
       if (rendering.protobuf === null) throw unsupported(format);
-      return rendering.protobuf();
+      write(rendering.protobuf());
   }
-}
-
-/** Batch size for UTF-8 encoding. Encoding each short string separately is several times slower. */
-const ENCODED_CHARS = 64 * 1024;
-
-function joinedTexts(texts: readonly string[]): Uint8Array {
-  const parts: Uint8Array[] = [];
-  let text = "";
-  for (const chunk of texts) {
-    text += chunk;
-    if (text.length < ENCODED_CHARS) continue;
-    parts.push(utf8ToBytes(text));
-    text = "";
-  }
-  return concatBytes([...parts, utf8ToBytes(text)]);
+  output.flush();
 }
 
 function unsupported(format: OutputFormat): Error {

@@ -18,7 +18,7 @@ export interface Terminal {
   readonly env: { readonly [name: string]: string | undefined };
   /** The names of the environment variables, in their original order. */
   readonly envNames: readonly string[];
-  /** Writes to stdout synchronously. */
+  /** Writes to stdout synchronously. The caller may reuse the bytes afterwards. */
   writeOut(data: string | Uint8Array): void;
   writeError(text: string): void;
   /** Whether stderr is a terminal on which a line can be overwritten. */

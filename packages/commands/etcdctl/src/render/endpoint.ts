@@ -43,13 +43,15 @@ export function healthRendering(
         } else writeError(`${endpoint} is unhealthy: failed to commit proposal: ${error}\n`);
       }
     },
-    json: () =>
-      `[${results
-        .map(({ endpoint, isHealthy, took, error }) => {
-          const tail = error === "" ? "" : `,"error":${jsonString(error)}`;
-          return `{"endpoint":${jsonString(endpoint)},"health":${isHealthy},"took":${jsonString(took)}${tail}}`;
-        })
-        .join(",")}]`,
+    json: (output) =>
+      output.text(
+        `[${results
+          .map(({ endpoint, isHealthy, took, error }) => {
+            const tail = error === "" ? "" : `,"error":${jsonString(error)}`;
+            return `{"endpoint":${jsonString(endpoint)},"health":${isHealthy},"took":${jsonString(took)}${tail}}`;
+          })
+          .join(",")}]`,
+      ),
     fields: (output) => {
       for (const { endpoint, isHealthy, took, error } of results) {
         output.line(`"Endpoint" : ${quoteText(endpoint)}`);
@@ -99,12 +101,14 @@ export function statusRendering(
     simple: (output) => {
       for (const result of results) output.line(statusRow(result).join(", "));
     },
-    json: () =>
-      results.length === 0
-        ? "null"
-        : endpointArray(results, "Status", (result) =>
-            jsonMessage(pb.messageTypes["StatusResponse"]!, result.status),
-          ),
+    json: (output) =>
+      output.text(
+        results.length === 0
+          ? "null"
+          : endpointArray(results, "Status", (result) =>
+              jsonMessage(pb.messageTypes["StatusResponse"]!, result.status),
+            ),
+      ),
     fields: (output) => {
       for (const result of results) statusFields(output, result, options);
     },
@@ -169,9 +173,11 @@ export function hashRendering(results: readonly EndpointHash[], options: FieldsO
         output.line(`${endpoint}, ${hash.hash}, ${hash.hashRevision}`);
       }
     },
-    json: () =>
-      endpointArray(results, "HashKV", (result) =>
-        jsonMessage(pb.messageTypes["HashKVResponse"]!, result.hash),
+    json: (output) =>
+      output.text(
+        endpointArray(results, "HashKV", (result) =>
+          jsonMessage(pb.messageTypes["HashKVResponse"]!, result.hash),
+        ),
       ),
     fields: (output) => {
       for (const { endpoint, hash } of results) {

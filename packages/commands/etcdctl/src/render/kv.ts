@@ -1,6 +1,5 @@
 /** Renders the results of get, put, del and txn. */
 
-import { quoteBytes, utf8ToBytes } from "@kvorum/base";
 import { messageRendering, type Output, type Rendering } from "@kvorum/command-kit";
 import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { headerFields } from "./header.ts";
@@ -9,20 +8,15 @@ export interface KvOptions {
   readonly isHex: boolean;
 }
 
-/**
- * Returns a key or value as the simple format prints it: raw, or with every byte escaped like
- * `\x66`.
- */
-export function printedBytes(bytes: Uint8Array, options: KvOptions): Uint8Array {
-  if (!options.isHex) return bytes;
-  let text = "";
-  for (const byte of bytes) text += `\\x${byte.toString(16).padStart(2, "0")}`;
-  return utf8ToBytes(text);
+/** Prints a key or value in the simple format: raw, or with every byte escaped like `\x66`. */
+function simpleLine(output: Output, bytes: Uint8Array, options: KvOptions): void {
+  if (options.isHex) output.escaped(bytes).line();
+  else output.bytesLine(bytes);
 }
 
 export function keyValueLines(output: Output, kv: mvccpb.KeyValue, options: KvOptions): void {
-  output.bytesLine(printedBytes(kv.key, options));
-  output.bytesLine(printedBytes(kv.value, options));
+  simpleLine(output, kv.key, options);
+  simpleLine(output, kv.value, options);
 }
 
 /** Prints the six fields of a key-value pair, with `prefix` before each field name. */
@@ -32,13 +26,13 @@ export function keyValueFields(
   kv: mvccpb.KeyValue,
   options: KvOptions,
 ): void {
-  output.line(`"${prefix}Key" : ${quoteBytes(kv.key)}`);
-  output.line(`"${prefix}CreateRevision" : ${kv.createRevision}`);
-  output.line(`"${prefix}ModRevision" : ${kv.modRevision}`);
-  output.line(`"${prefix}Version" : ${kv.version}`);
-  output.line(`"${prefix}Value" : ${quoteBytes(kv.value)}`);
-  const lease = options.isHex ? kv.lease.toString(16).padStart(16, "0") : kv.lease.toString();
-  output.line(`"${prefix}Lease" : ${lease}`);
+  const field = (name: string) => output.text('"').text(prefix).text(name).text('" : ');
+  field("Key").quoted(kv.key).line();
+  field("CreateRevision").line(String(kv.createRevision));
+  field("ModRevision").line(String(kv.modRevision));
+  field("Version").line(String(kv.version));
+  field("Value").quoted(kv.value).line();
+  field("Lease").line(options.isHex ? kv.lease.toString(16).padStart(16, "0") : String(kv.lease));
 }
 
 export function getRendering(
@@ -48,7 +42,7 @@ export function getRendering(
   return messageRendering(pb.messageTypes["RangeResponse"]!, response, {
     simple: (output) => {
       for (const kv of response.kvs) {
-        if (options.valueOnly === true) output.bytesLine(printedBytes(kv.value, options));
+        if (options.valueOnly === true) simpleLine(output, kv.value, options);
         else keyValueLines(output, kv, options);
       }
     },

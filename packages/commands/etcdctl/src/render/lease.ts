@@ -135,8 +135,10 @@ function flattened(
   const embedded = header ?? pb.createResponseHeader();
   return {
     table: null,
-    json: () =>
-      `{${[...jsonMembers(pb.messageTypes["ResponseHeader"]!, embedded), ...members].join(",")}}`,
+    json: (output) =>
+      output.text(
+        `{${[...jsonMembers(pb.messageTypes["ResponseHeader"]!, embedded), ...members].join(",")}}`,
+      ),
     protobuf: () => pb.encodeResponseHeader(embedded),
   };
 }

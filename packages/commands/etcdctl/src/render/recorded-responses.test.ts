@@ -5,7 +5,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { OUTPUT_FORMATS, type Rendering, render } from "@kvorum/command-kit";
+import { OUTPUT_FORMATS, type Rendering } from "@kvorum/command-kit";
+import { rendered } from "@kvorum/command-kit/testing";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { loadGoldenLines } from "../testing/golden.ts";
 import { delRendering, getRendering } from "./kv.ts";
@@ -33,10 +34,10 @@ for (const [command, rendering] of commands) {
     for (const format of OUTPUT_FORMATS) {
       const expected = printed(`${command} -w ${format}`);
       if (expected === null || expected === "") continue;
-      assert.equal(Buffer.from(render(format, rendering(bytes))).toString("utf8"), expected);
+      assert.equal(Buffer.from(rendered(format, rendering(bytes))).toString("utf8"), expected);
       compared++;
     }
     assert.ok(compared >= 3, `${compared} formats compared`);
-    assert.deepEqual(render("protobuf", rendering(bytes)), bytes);
+    assert.deepEqual(rendered("protobuf", rendering(bytes)), bytes);
   });
 }

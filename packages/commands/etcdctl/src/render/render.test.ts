@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type OutputFormat, type Rendering, render } from "@kvorum/command-kit";
+import type { OutputFormat, Rendering } from "@kvorum/command-kit";
+import { rendered } from "@kvorum/command-kit/testing";
 import { authpb, mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { alarmRendering } from "./alarm.ts";
 import { hashRendering, healthRendering, statusRendering } from "./endpoint.ts";
@@ -31,7 +32,7 @@ const headerFields =
   '"ClusterID" : 18446744073709551615\n"MemberID" : 9223372036854775809\n"Revision" : 7\n"RaftTerm" : 2\n';
 
 function shown(format: OutputFormat, rendering: Rendering): string {
-  return Buffer.from(render(format, rendering)).toString("utf8");
+  return Buffer.from(rendered(format, rendering)).toString("utf8");
 }
 
 function kv(key: string, value: string, lease = 0n): mvccpb.KeyValue {
@@ -78,12 +79,12 @@ test("getRendering() prints raw bytes in the simple format, escapes with --hex",
     count: 1,
   };
   assert.deepEqual(
-    render("simple", getRendering(response, plain)),
+    rendered("simple", getRendering(response, plain)),
     Uint8Array.of(0x6b, 10, 0, 0xff, 10, 10),
   );
   assert.equal(shown("simple", getRendering(response, hex)), "\\x6b\n\\x00\\xff\\x0a\n");
   assert.deepEqual(
-    render("simple", getRendering(response, { isHex: false, valueOnly: true })),
+    rendered("simple", getRendering(response, { isHex: false, valueOnly: true })),
     Uint8Array.of(0, 0xff, 10, 10),
   );
 });
@@ -151,7 +152,7 @@ test("watchRendering() prints all fields in JSON and each event in the other for
     /^\{"Header":\{.*\},"Events":\[\{"kv":\{.*\},"prev_kv":\{.*\}\},\{"type":1,"kv":\{"key":"aw==","mod_revision":4\}\}\],"CompactRevision":0,"Canceled":false,"Created":false,"CancelReason":""\}\n$/,
   );
   assert.match(shown("fields", watchRendering(response, plain)), /"Type" : PUT\n"PrevKey" : "k"\n/);
-  const decoded = pb.decodeWatchResponse(render("protobuf", watchRendering(response, plain)));
+  const decoded = pb.decodeWatchResponse(rendered("protobuf", watchRendering(response, plain)));
   assert.equal(decoded.watchId, 0n);
   assert.equal(decoded.events.length, 2);
 });
@@ -167,7 +168,7 @@ test("lease renderings flatten the header in JSON and print only the header as p
     `{${headerJson},"ID":6324357864408468050,"TTL":60,"Error":""}\n`,
   );
   assert.deepEqual(
-    render("protobuf", grantRendering(grant, plain)),
+    rendered("protobuf", grantRendering(grant, plain)),
     pb.encodeResponseHeader(header),
   );
   const renewal = { header, ID: 0x1234n, TTL: 60 };

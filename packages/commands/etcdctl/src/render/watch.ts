@@ -1,6 +1,6 @@
 /** Renders one watch response. The JSON uses Go's field names and always includes every field. */
 
-import { jsonMessage, jsonString, type Rendering } from "@kvorum/command-kit";
+import { jsonString, type Rendering, writeJson } from "@kvorum/command-kit";
 import { mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { headerFields } from "./header.ts";
 import { type KvOptions, keyValueFields, keyValueLines } from "./kv.ts";
@@ -23,15 +23,16 @@ export function watchRendering(response: pb.WatchResponse, options: KvOptions): 
       }
     },
     table: null,
-    json: () => {
-      const header = jsonMessage(
-        pb.messageTypes["ResponseHeader"]!,
-        response.header ?? pb.createResponseHeader(),
+    json: (output) => {
+      const header = response.header ?? pb.createResponseHeader();
+      writeJson(output.text('{"Header":'), pb.messageTypes["ResponseHeader"]!, header);
+      output.text(',"Events":[');
+      for (const [i, event] of response.events.entries()) {
+        writeJson(output.text(i === 0 ? "" : ","), mvccpb.messageTypes["Event"]!, event);
+      }
+      output.text(
+        `],"CompactRevision":${response.compactRevision},"Canceled":${response.canceled},"Created":${response.created},"CancelReason":${jsonString(response.cancelReason)}}`,
       );
-      const events = response.events.map((event) =>
-        jsonMessage(mvccpb.messageTypes["Event"]!, event),
-      );
-      return `{"Header":${header},"Events":[${events.join(",")}],"CompactRevision":${response.compactRevision},"Canceled":${response.canceled},"Created":${response.created},"CancelReason":${jsonString(response.cancelReason)}}`;
     },
     // Go's etcdctl rebuilds the message without the watch ID, cancel reason and fragment flag.
     protobuf: () =>

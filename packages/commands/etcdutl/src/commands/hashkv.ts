@@ -28,7 +28,7 @@ export async function run(call: CommandCall): Promise<number> {
     // Later writes do not change the hash at a given revision.
     if (flags.counter("rev") === 0) requireCurrent(call, file.database, "inspect");
     const hash = runToEnd(loadState(file.database).hashKv(flags.counter("rev")));
-    terminal.writeOut(render(format, hashRendering(hash)));
+    render(format, hashRendering(hash), (bytes) => terminal.writeOut(bytes));
     return ExitCode.Success;
   } catch (error) {
     if (!(error instanceof RequestError)) throw wrapExpectedError(error);
@@ -46,7 +46,7 @@ function hashRendering(result: {
   const { hash, hashRevision, compactRevision } = result;
   return {
     simple: (output) => output.line(`${hash}, ${hashRevision}, ${compactRevision}`),
-    json: () => JSON.stringify({ hash, hashRevision, compactRevision }),
+    json: (output) => output.text(JSON.stringify({ hash, hashRevision, compactRevision })),
     fields: (output) => {
       output.line(`"Hash" : ${hash}`);
       output.line(`"Hash revision" : ${hashRevision}`);

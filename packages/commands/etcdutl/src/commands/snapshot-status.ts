@@ -44,7 +44,7 @@ export async function run(call: CommandCall): Promise<number> {
     requireCurrent(call, database, "inspect");
     const status = statusOf(database, progress);
     progress.end();
-    call.terminal.writeOut(render(format, statusRendering(status)));
+    render(format, statusRendering(status), (bytes) => call.terminal.writeOut(bytes));
     return ExitCode.Success;
   } catch (error) {
     progress.end();
@@ -101,7 +101,7 @@ function statusRendering(status: SnapshotStatus): Rendering {
   const cells = [hash.toString(16), revision, totalKey, formatSize(totalSize), version];
   return {
     simple: (output) => output.line(cells.join(", ")),
-    json: () => JSON.stringify(status),
+    json: (output) => output.text(JSON.stringify(status)),
     fields: (output) => {
       output.line(`"Hash" : ${hash}`);
       output.line(`"Revision" : ${revision}`);

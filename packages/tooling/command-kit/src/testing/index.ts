@@ -1,2 +1,3 @@
 export { CapturedTerminal } from "./captured-terminal.ts";
+export { rendered } from "./rendered.ts";
 export { ScriptedTerminal } from "./scripted-terminal.ts";

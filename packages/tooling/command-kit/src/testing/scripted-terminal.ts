@@ -32,7 +32,7 @@ export class ScriptedTerminal implements Terminal {
   }
 
   writeOut(data: string | Uint8Array): void {
-    this.#out.push(typeof data === "string" ? utf8ToBytes(data) : data);
+    this.#out.push(typeof data === "string" ? utf8ToBytes(data) : Uint8Array.from(data));
   }
 
   writeError(text: string): void {
