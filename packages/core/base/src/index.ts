@@ -53,6 +53,7 @@ export { importFitsQuota, neededQuotaBytes } from "./import-quota.ts";
 export { IndexedHeap } from "./indexed-heap.ts";
 export type { Clock, Random, TimerHandle, Timers } from "./ports.ts";
 export { keyAfterPrefix, prefixEnd } from "./prefix-end.ts";
+export { OPEN_END, RangeIndex } from "./range-index.ts";
 export { KVORUM_COMMIT, KVORUM_VERSION } from "./release.ts";
 export {
   GRPC_REQUESTER,

@@ -6,9 +6,8 @@
  * Keys are latin1 strings. An open end is represented by OPEN_END, which sorts after every key.
  */
 
-import { bytesToLatin1 } from "@kvorum/base";
+import { bytesToLatin1, OPEN_END } from "@kvorum/base";
 import { isOpenEnd } from "../mvcc/key-range.ts";
-import { OPEN_END } from "../watch/range-index.ts";
 
 export interface KeySpan {
   readonly begin: string;

@@ -1,12 +1,11 @@
 /** Measures what the ranges of a writing transaction would return, without running the transaction. */
 
-import { bytesToLatin1, compareBytes } from "@kvorum/base";
+import { bytesToLatin1, compareBytes, OPEN_END } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
 import { IntervalList } from "../mvcc/interval-list.ts";
 import type { KeyRange } from "../mvcc/key-index.ts";
 import { requestedRange } from "../mvcc/key-range.ts";
 import type { MvccStore } from "../mvcc/mvcc-store.ts";
-import { OPEN_END } from "../watch/range-index.ts";
 import { FoundRevision } from "./found-revision.ts";
 import { RangeScan } from "./range.ts";
 import { SliceBudget } from "./slice-budget.ts";

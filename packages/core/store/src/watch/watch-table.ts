@@ -6,8 +6,7 @@
  * Single-key ranges are stored in a map, and all others in an interval tree.
  */
 
-import { bytesToLatin1 } from "@kvorum/base";
-import { OPEN_END, RangeIndex } from "./range-index.ts";
+import { bytesToLatin1, OPEN_END, RangeIndex } from "@kvorum/base";
 import { WatchRange, WatchView } from "./watcher.ts";
 
 /**

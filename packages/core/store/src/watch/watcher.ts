@@ -14,8 +14,7 @@
  *   gone     was canceled or overtaken by a compaction; this state is final
  */
 
-import { latin1ToBytes } from "@kvorum/base";
-import { OPEN_END } from "./range-index.ts";
+import { latin1ToBytes, OPEN_END } from "@kvorum/base";
 
 /** Bits of WatchView.flags. */
 export const ViewFlag = { noPut: 1, noDelete: 2, prevKv: 4 } as const;

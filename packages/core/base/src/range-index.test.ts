@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "@kvorum/base";
 import { OPEN_END, RangeIndex } from "./range-index.ts";
+import { SeededRandom } from "./seeded-random.ts";
 
 const SEED = 20260711;
 

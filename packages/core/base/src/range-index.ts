@@ -12,7 +12,7 @@
  * close to O(log n + k) in practice.
  */
 
-import { assert } from "@kvorum/base";
+import { assert } from "./assert.ts";
 
 /** Sorts after every latin1 key, including the empty string. */
 export const OPEN_END = "\u0100";
