@@ -23,8 +23,8 @@ export class ReadWriteLock {
 
   /** Waits for shared access, which excludes writers. */
   read(options: HoldOptions = {}): Promise<LockHandle> {
-    const mayRead = (ahead: readonly { readonly value: string }[]): boolean =>
-      ahead.every(({ value }) => value === "read");
+    const mayRead = (_aheadCount: number, isAfterReadersOnly: boolean): boolean =>
+      isAfterReadersOnly;
     return enqueue("ReadWriteLock.read()", this.#store, this.#name, "read", options, mayRead);
   }
 
@@ -36,7 +36,7 @@ export class ReadWriteLock {
       this.#name,
       "write",
       options,
-      (ahead) => ahead.length === 0,
+      (aheadCount) => aheadCount === 0,
     );
   }
 }

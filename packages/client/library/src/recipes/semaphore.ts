@@ -32,7 +32,7 @@ export class Semaphore {
 
   /** Waits for one permit. Release the returned handle to give it back. */
   acquire(options: HoldOptions = {}): Promise<LockHandle> {
-    const mayProceed = (ahead: readonly unknown[]): boolean => ahead.length < this.#permits;
+    const mayProceed = (aheadCount: number): boolean => aheadCount < this.#permits;
     return enqueue("Semaphore.acquire()", this.#store, this.#name, "permit", options, mayProceed);
   }
 }
