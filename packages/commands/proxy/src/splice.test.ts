@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { buffer, text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { splice } from "./splice.ts";
 
 /** Returns both ends of a connection. Only the first allows a half-close. */
@@ -35,4 +37,21 @@ test("output that is queued when the member closes is still sent", async (t) => 
   await forwarded;
   await once(back.destroy(), "close");
   assert.equal((await buffer(client)).length, sizeBytes);
+});
+
+test("connections that share the read buffer keep their bytes under backpressure", async (t) => {
+  const transfer = async () => {
+    const [[client, front], [member, back]] = [await socketPair(t), await socketPair(t)];
+    const sent = randomBytes(24 << 20);
+    client.end(sent);
+    // Bytes that arrive before the splice come first.
+    await once(front, "readable");
+    let firstByte = -1;
+    splice(front, back, (byte) => (firstByte = byte));
+    await until(() => back.writableNeedDrain && front.isPaused());
+    assert.ok(back.writableLength < 1 << 20);
+    assert.ok((await buffer(member)).equals(sent));
+    assert.equal(firstByte, sent[0]);
+  };
+  await Promise.all([transfer(), transfer()]);
 });

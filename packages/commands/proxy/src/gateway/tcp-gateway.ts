@@ -99,10 +99,9 @@ export class TcpGateway {
         member.destroy();
         return;
       }
-      splice(client, member);
-      client.once("data", (bytes: Buffer) => {
+      splice(client, member, (firstByte) => {
         if (member.destroyed) return;
-        const monitor = bytes[0] === TLS_HANDSHAKE ? https : http;
+        const monitor = firstByte === TLS_HANDSHAKE ? https : http;
         member.once(
           "close",
           monitor.guard(remote, () => member.destroy()),
