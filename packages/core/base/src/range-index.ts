@@ -76,6 +76,15 @@ export class RangeIndex<T> {
     if (this.#root !== 0) this.#collectBelow(this.#root, key, out);
   }
 
+  /** Appends to `out` the values of all ranges that start before `end` and end after `begin`. */
+  collectOverlapping(begin: string, end: string, out: T[], node: number = this.#root): void {
+    for (; node !== 0 && begin < this.#maxEnds[node]!; node = this.#right[node]!) {
+      this.collectOverlapping(begin, end, out, this.#left[node]!);
+      if (end <= this.#begins[node]!) return;
+      if (begin < this.#ends[node]!) out.push(this.#values[node]!);
+    }
+  }
+
   /** Every value, in order of (begin, end). */
   *values(): Generator<T> {
     const stack: number[] = [];

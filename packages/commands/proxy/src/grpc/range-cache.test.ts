@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { utf8ToBytes } from "@kvorum/base";
+import { SeededRandom, utf8ToBytes } from "@kvorum/base";
+import { testSeeds } from "@kvorum/base/testing";
 import { CACHED_RESPONSE_MS, MAX_CACHED_RANGES } from "../limits.ts";
-import type { KeyRange } from "./key-range.ts";
-import { RangeCache } from "./range-cache.ts";
+import { intervalOf, type KeyRange, overlap } from "./key-range.ts";
+import { RangeCache, type Read } from "./range-cache.ts";
 
 const RESPONSE = Uint8Array.of(1);
 const range = (key: string, rangeEnd = ""): KeyRange => ({
@@ -55,3 +56,46 @@ test("responses expire, and the least recently used one is evicted", () => {
   time.nowMs = CACHED_RESPONSE_MS;
   assert.equal(cache.get("used"), null);
 });
+
+for (const seed of testSeeds("1-3")) {
+  test(`the cache matches a model that scans all reads for each write (seed ${seed})`, () => {
+    const random = new SeededRandom(seed);
+    const { cache, time } = cacheWith();
+    const word = () => random.pick(["\0", "a", "a\0", "ab", "b", "ba", "c", "d", "\xff"]);
+    // Ranges may be empty or reversed. The last one is what a compaction invalidates.
+    const anyRange = () => random.pick([range(word()), range(word(), word()), range("\0", "\0")]);
+    const requests = Array.from({ length: 40 }, anyRange);
+    const cached = new Map<string, { range: KeyRange; bytes: Uint8Array; untilMs: number }>();
+    const inFlight: { read: Read; range: KeyRange; isOutdated: boolean }[] = [];
+    for (let step = 0; step < 5000; step++, time.nowMs += CACHED_RESPONSE_MS / 200) {
+      const request = random.below(requests.length);
+      // The first part of an ID is the caller's token.
+      const id = `${random.below(2)} ${request}`;
+      const action = random.below(100);
+      if (action < 40) {
+        const range = requests[request]!;
+        inFlight.push({ read: cache.begin(id, range), range, isOutdated: false });
+      } else if (action < 90 && inFlight.length > 0) {
+        const { read, range, isOutdated } = inFlight.splice(random.below(inFlight.length), 1)[0]!;
+        const bytes = random.chance(1, 10) ? null : new Uint8Array(1);
+        cache.finish(read, bytes);
+        const untilMs = time.nowMs + CACHED_RESPONSE_MS;
+        if (bytes !== null && !isOutdated) cached.set(read.id, { range, bytes, untilMs });
+      } else if (action >= 90) {
+        const written = action === 99 ? null : anyRange();
+        if (written === null) cache.clear();
+        else cache.invalidate(written);
+        const isHit = ({ range }: { range: KeyRange }) =>
+          written === null || overlap(intervalOf(range), intervalOf(written));
+        for (const [id, response] of cached) if (isHit(response)) cached.delete(id);
+        for (const read of inFlight) read.isOutdated ||= isHit(read);
+      }
+      const expected = cached.get(id);
+      assert.equal(
+        cache.get(id),
+        expected && expected.untilMs > time.nowMs ? expected.bytes : null,
+      );
+    }
+    assert.ok(cache.hitsCount > 100);
+  });
+}

@@ -3,96 +3,100 @@
  * as a write to one of its keys passes through this proxy.
  */
 
-import type { Clock } from "@kvorum/base";
+import { type Clock, OPEN_END, RangeIndex } from "@kvorum/base";
 import { CACHED_RESPONSE_MS, MAX_CACHED_RANGES, MAX_CACHED_RESPONSE_BYTES } from "../limits.ts";
-import { type Interval, intervalOf, type KeyRange, overlap } from "./key-range.ts";
+import { intervalOf, type KeyRange } from "./key-range.ts";
 
-interface CachedResponse extends Interval {
-  readonly bytes: Uint8Array;
-  readonly untilMs: number;
-}
-
-/**
- * An in-flight range read. A concurrent write marks it as outdated, so that its response is not
- * cached.
- */
-export interface PendingRead extends Interval {
+/** A range read. It is indexed while it is in flight, and then while its response is cached. */
+export interface Read {
   readonly id: string;
-  isOutdated: boolean;
+  readonly start: string;
+  readonly end: string;
+  /** Null while the read is in flight. */
+  bytes: Uint8Array | null;
+  untilMs: number;
 }
 
 export class RangeCache {
   hitsCount = 0;
   missesCount = 0;
   readonly #clock: Clock;
-  /** In LRU order. */
-  readonly #responses = new Map<string, CachedResponse>();
-  readonly #reads = new Set<PendingRead>();
+  /** The reads with a cached response, in LRU order. */
+  readonly #cached = new Map<string, Read>();
+  readonly #byRange = new RangeIndex<Set<Read>>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   get size(): number {
-    return this.#responses.size;
+    return this.#cached.size;
   }
 
   /** @param id - identifies identical requests from clients with the same permissions */
   get(id: string): Uint8Array | null {
-    const response = this.#responses.get(id);
-    if (response !== undefined) {
-      this.#responses.delete(id);
-      if (response.untilMs > this.#clock.monotonicMs()) {
-        this.#responses.set(id, response);
-        this.hitsCount++;
-        return response.bytes;
-      }
+    const read = this.#cached.get(id);
+    if (read !== undefined && read.untilMs > this.#clock.monotonicMs()) {
+      this.#cached.delete(id);
+      this.#cached.set(id, read);
+      this.hitsCount++;
+      return read.bytes;
     }
+    if (read !== undefined) this.#drop(read);
     this.missesCount++;
     return null;
   }
 
   /** Registers an in-flight read. The caller must call `finish` afterwards. */
-  begin(id: string, range: KeyRange): PendingRead {
-    const read = { id, ...intervalOf(range), isOutdated: false };
-    this.#reads.add(read);
+  begin(id: string, range: KeyRange): Read {
+    const { start, end } = intervalOf(range);
+    const read = { id, start, end: end ?? OPEN_END, bytes: null, untilMs: 0 };
+    const reads = this.#byRange.find(start, read.end);
+    if (reads === undefined) this.#byRange.insert(start, read.end, new Set([read]));
+    else reads.add(read);
     return read;
   }
 
-  /** @param bytes - the response; null if the read failed */
-  finish(read: PendingRead, bytes: Uint8Array | null): void {
-    this.#reads.delete(read);
-    if (bytes === null || read.isOutdated || bytes.length > MAX_CACHED_RESPONSE_BYTES) return;
-    const { id, start, end } = read;
-    this.#responses.delete(id);
-    this.#responses.set(id, {
-      start,
-      end,
-      bytes,
-      untilMs: this.#clock.monotonicMs() + CACHED_RESPONSE_MS,
-    });
-    if (this.#responses.size <= MAX_CACHED_RANGES) return;
-    for (const oldest of this.#responses.keys()) {
-      this.#responses.delete(oldest);
+  /**
+   * Caches the response, unless a write has invalidated the read.
+   *
+   * @param bytes - the response; null if the read failed
+   */
+  finish(read: Read, bytes: Uint8Array | null): void {
+    if (!this.#byRange.find(read.start, read.end)?.has(read)) return;
+    if (bytes === null || bytes.length > MAX_CACHED_RESPONSE_BYTES) {
+      this.#drop(read);
       return;
     }
+    const older = this.#cached.get(read.id);
+    if (older !== undefined) this.#drop(older);
+    read.bytes = bytes;
+    read.untilMs = this.#clock.monotonicMs() + CACHED_RESPONSE_MS;
+    this.#cached.set(read.id, read);
+    if (this.#cached.size > MAX_CACHED_RANGES) this.#drop(this.#cached.values().next().value!);
   }
 
   /**
-   * Invalidates the cached responses that overlap a written range. Call after the write's response
-   * arrives, because reads may return old values until then.
+   * Invalidates the reads that overlap a written range. Call after the write's response arrives,
+   * because reads may return old values until then.
    */
   invalidate(range: KeyRange): void {
-    if (this.#responses.size === 0 && this.#reads.size === 0) return;
-    const written = intervalOf(range);
-    for (const [id, response] of this.#responses) {
-      if (overlap(response, written)) this.#responses.delete(id);
-    }
-    for (const read of this.#reads) if (overlap(read, written)) read.isOutdated = true;
+    if (this.#byRange.size === 0) return;
+    const { start, end } = intervalOf(range);
+    const overlapping: Set<Read>[] = [];
+    this.#byRange.collectOverlapping(start, end ?? OPEN_END, overlapping);
+    for (const reads of overlapping) for (const read of reads) this.#drop(read);
   }
 
   clear(): void {
-    this.#responses.clear();
-    for (const read of this.#reads) read.isOutdated = true;
+    this.#cached.clear();
+    this.#byRange.clear();
+  }
+
+  #drop(read: Read): void {
+    if (read.bytes !== null) this.#cached.delete(read.id);
+    const reads = this.#byRange.find(read.start, read.end)!;
+    reads.delete(read);
+    if (reads.size === 0) this.#byRange.remove(read.start, read.end);
   }
 }
