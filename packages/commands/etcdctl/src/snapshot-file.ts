@@ -57,10 +57,12 @@ export class SnapshotFile {
       `write ${this.partPath}`,
     );
     this.#sizeBytes += bytes.length;
-    const unhashed = Buffer.concat([this.#tail, bytes]);
+    const isLong = bytes.length >= CHECKSUM_BYTES;
+    if (isLong) this.#hash.update(this.#tail);
+    const unhashed = isLong ? bytes : Buffer.concat([this.#tail, bytes]);
     const end = Math.max(0, unhashed.length - CHECKSUM_BYTES);
     this.#hash.update(unhashed.subarray(0, end));
-    this.#tail = unhashed.subarray(end);
+    this.#tail = Uint8Array.from(unhashed.subarray(end));
   }
 
   /** Verifies the checksum and fsyncs the file. */

@@ -60,6 +60,25 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
+/** Like `compareBytes`, for `a[aStart, aEnd)` and `b[bStart, bEnd)`. */
+export function compareRanges(
+  a: Uint8Array,
+  aStart: number,
+  aEnd: number,
+  b: Uint8Array,
+  bStart: number,
+  bEnd: number,
+): number {
+  const length = Math.min(aEnd - aStart, bEnd - bStart);
+  // Most ranges differ early, and a native call costs as much as this loop.
+  for (let i = 0; i < length && i < SHORT_BYTES; i++) {
+    const difference = a[aStart + i]! - b[bStart + i]!;
+    if (difference !== 0) return difference;
+  }
+  if (length <= SHORT_BYTES) return aEnd - aStart - (bEnd - bStart);
+  return Buffer.prototype.compare.call(a, b, bStart, bEnd, aStart, aEnd);
+}
+
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && Buffer.compare(a, b) === 0;
 }

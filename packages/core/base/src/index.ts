@@ -13,6 +13,7 @@ export {
   bytesToLatin1,
   bytesToUtf8,
   compareBytes,
+  compareRanges,
   concatBytes,
   copyBytes,
   copySharedBytes,

@@ -35,7 +35,7 @@ import {
   storeCorruption,
   TREE_BYTES,
 } from "./lmdb-format.ts";
-import { ReadWindow } from "./read-window.ts";
+import { ReadWindow } from "../read-window.ts";
 import { findStaleDirectory, findStaleRoots } from "./stale-roots.ts";
 import { bucketSeeds, checkedKey } from "./stored-value.ts";
 

@@ -3,7 +3,7 @@
  * (docs/spec/disk-format.md 5). The file is read-only and untrusted. Every offset, count and page
  * ID is checked before use, keys must ascend across the whole scan, and the tree depth is limited.
  * A malformed file therefore cannot cause an infinite loop or an out-of-bounds read. Memory use is
- * limited to one page and its overflow pages per tree level.
+ * limited to one read window per tree level.
  *
  * validator.ts performs the checks that a scan cannot. It validates the freelist and detects pages
  * that are reachable from two buckets.
@@ -11,6 +11,7 @@
 
 import { CorruptionError, compareBytes } from "@kvorum/base";
 import type { OpenFile } from "../file-system.ts";
+import { ReadWindow } from "../read-window.ts";
 import {
   BUCKET_ELEMENT,
   BUCKET_HEADER_BYTES,
@@ -53,18 +54,27 @@ export interface Bucket {
 }
 
 type BboltFile = Pick<OpenFile, "path" | "sizeBytes" | "read">;
+export type PageSource = Pick<ReadWindow, "read">;
 type Visit = (key: Uint8Array, value: Uint8Array) => boolean;
 
 export class BboltReader {
   readonly meta: Meta;
   readonly path: string;
+  /** Offsets in the page of the element that was located last. The value follows the key. */
+  keyStart = 0;
+  keyEnd = 0;
+  valueEnd = 0;
   readonly #file: BboltFile;
+  /** A window for each tree level, kept between walks. Null while a walk is using them. */
+  #windows: PageSource[] | null = [];
+  readonly #readsAhead: boolean;
 
   /**
    * @param meta - the commit to read; by default the newest one.
    * @throws CorruptionError when neither meta page is valid or the file is too short.
    */
-  constructor(file: BboltFile, meta: Meta = readMeta(file)) {
+  constructor(file: BboltFile, meta: Meta = readMeta(file), { readsAhead = true } = {}) {
+    this.#readsAhead = readsAhead;
     this.#file = file;
     this.path = file.path;
     this.meta = meta;
@@ -114,13 +124,19 @@ export class BboltReader {
     return found;
   }
 
+  /** Returns a window for `treePage` that reads ahead. */
+  newWindow(): PageSource {
+    return this.#readsAhead ? new ReadWindow(this.#file) : this.#file;
+  }
+
   /**
    * Reads a tree page.
+   * @param source - with a window, the page is valid only until the window's next read.
    * @throws CorruptionError if the page is not a branch or a leaf, or if its header has the wrong
    *   ID.
    */
-  treePage(id: number, isRoot: boolean): Page {
-    const { bytes, flags, count, overflow } = this.rawPage(id);
+  treePage(id: number, isRoot: boolean, source?: PageSource): Page {
+    const { bytes, flags, count, overflow } = this.rawPage(id, source);
     if (flags !== PageFlag.branch && flags !== PageFlag.leaf) {
       throw this.damage(`bbolt: page ${id} has flags ${flags}`, id);
     }
@@ -130,10 +146,10 @@ export class BboltReader {
   }
 
   /** Reads a page of any type, including its overflow pages. */
-  rawPage(id: number): { bytes: Uint8Array; flags: number; count: number; overflow: number } {
+  rawPage(id: number, source: PageSource = this.#file): { bytes: Uint8Array; flags: number; count: number; overflow: number } {
     const { pageBytes, highWaterMark } = this.meta;
     if (id < 2 || id >= highWaterMark) throw this.damage(`bbolt: page id ${id} is out of range`, 0);
-    let bytes = this.#file.read(id * pageBytes, pageBytes);
+    let bytes = source.read(id * pageBytes, pageBytes);
     if (bytes.length < pageBytes) throw this.damage(`bbolt: page ${id} is truncated`, id);
     if (readUint64(bytes, 0) !== id) {
       throw this.damage(`bbolt: page ${id} has id ${readUint64(bytes, 0)} in its header`, id);
@@ -143,7 +159,7 @@ export class BboltReader {
     const overflow = readUint32(bytes, 12);
     if (overflow > 0) {
       if (id + overflow >= highWaterMark) throw this.damage(`bbolt: page ${id} overflows`, id);
-      bytes = this.#file.read(id * pageBytes, (overflow + 1) * pageBytes);
+      bytes = source.read(id * pageBytes, (overflow + 1) * pageBytes);
       if (bytes.length < (overflow + 1) * pageBytes) {
         throw this.damage(`bbolt: page ${id} is truncated`, id);
       }
@@ -156,27 +172,43 @@ export class BboltReader {
    * @throws CorruptionError if the key extends past the page.
    */
   key(page: Page, index: number): Uint8Array {
+    this.locateKey(page, index);
+    return page.bytes.subarray(this.keyStart, this.keyEnd);
+  }
+
+  /** Like `key`, but sets `keyStart` and `keyEnd` instead of allocating a view. */
+  locateKey(page: Page, index: number): void {
+    const { bytes } = page;
     const at = PAGE_HEADER_BYTES + index * ELEMENT_BYTES;
-    if (at + ELEMENT_BYTES > page.bytes.length) throw this.#outside(page);
-    const isLeaf = page.isLeaf;
-    const start = at + readUint32(page.bytes, at + (isLeaf ? 4 : 0));
-    const length = readUint32(page.bytes, at + (isLeaf ? 8 : 4));
+    if (at + ELEMENT_BYTES > bytes.length) throw this.#outside(page);
+    const start = at + readUint32(bytes, at + (page.isLeaf ? 4 : 0));
+    const length = readUint32(bytes, at + (page.isLeaf ? 8 : 4));
     if (length === 0) throw this.damage(`bbolt: page ${page.id} has an empty key`, page.id);
-    if (start + length > page.bytes.length) throw this.#outside(page);
-    return page.bytes.subarray(start, start + length);
+    if (start + length > bytes.length) throw this.#outside(page);
+    this.keyStart = start;
+    this.keyEnd = start + length;
   }
 
   /** Returns a view of a leaf element's value, and the element's flags. */
   value(page: Page, index: number): { value: Uint8Array; flags: number } {
+    const flags = this.locateValue(page, index);
+    return { value: page.bytes.subarray(this.keyEnd, this.valueEnd), flags };
+  }
+
+  /** Like `value`, but sets `keyEnd` and `valueEnd` and returns only the flags. */
+  locateValue(page: Page, index: number): number {
+    const { bytes } = page;
     const at = PAGE_HEADER_BYTES + index * ELEMENT_BYTES;
-    const start = at + readUint32(page.bytes, at + 4) + readUint32(page.bytes, at + 8);
-    const length = readUint32(page.bytes, at + 12);
-    if (start + length > page.bytes.length) throw this.#outside(page);
-    const flags = readUint32(page.bytes, at);
+    const start = at + readUint32(bytes, at + 4) + readUint32(bytes, at + 8);
+    const end = start + readUint32(bytes, at + 12);
+    if (end > bytes.length) throw this.#outside(page);
+    const flags = readUint32(bytes, at);
     if (flags !== 0 && flags !== BUCKET_ELEMENT) {
       throw this.damage(`bbolt: page ${page.id} has an element with flags ${flags}`, page.id);
     }
-    return { value: page.bytes.subarray(start, start + length), flags };
+    this.keyEnd = start;
+    this.valueEnd = end;
+    return flags;
   }
 
   child(page: Page, index: number): number {
@@ -221,35 +253,38 @@ export class BboltReader {
     start: Uint8Array,
     visit: (key: Uint8Array, value: Uint8Array, page: Page, flags: number) => boolean,
   ): void {
-    const path: { page: Page; index: number }[] = [];
-    const enter = (page: Page): void => {
-      if (path.length >= MAX_DEPTH) throw this.damage("bbolt: the tree is too deep", page.id);
-      // Elements are skipped only during the initial descent to `start`.
-      const isFirst = path.every(({ page: outer, index }) => index === this.#seek(outer, start));
-      path.push({ page, index: isFirst ? this.#seek(page, start) : 0 });
-    };
-    enter(inline ?? this.treePage(rootId!, true));
+    const windows = this.#windows ?? [];
+    this.#windows = null;
+    /** The last key of the previous leaf. */
     let previous: Uint8Array | null = null;
-    while (path.length > 0) {
-      const top = path[path.length - 1]!;
-      const { page } = top;
-      if (top.index >= page.count) {
-        path.pop();
-        const parent = path[path.length - 1];
-        if (parent !== undefined) parent.index++;
-        continue;
+    /** Returns false once the visitor has stopped. */
+    const walk = (page: Page, depth: number, isFirst: boolean): boolean => {
+      if (depth >= MAX_DEPTH) throw this.damage("bbolt: the tree is too deep", page.id);
+      // Elements are skipped only during the initial descent to `start`.
+      const first = isFirst ? this.#seek(page, start) : 0;
+      let last = previous;
+      for (let i = first; i < page.count; i++) {
+        const key = this.key(page, i);
+        if (last !== null && compareBytes(key, last) <= 0) throw this.#disorder(page);
+        if (page.isLeaf) {
+          const flags = this.locateValue(page, i);
+          const value = page.bytes.subarray(this.keyEnd, this.valueEnd);
+          if (!visit(key, value, page, flags)) return false;
+          last = key;
+        } else {
+          const window = (windows[depth + 1] ??= this.newWindow());
+          const child = this.treePage(this.child(page, i), false, window);
+          if (!walk(child, depth + 1, isFirst && i === first)) return false;
+          last = previous;
+        }
       }
-      const key = this.key(page, top.index);
-      if (!page.isLeaf) {
-        if (previous !== null && compareBytes(key, previous) <= 0) throw this.#disorder(page);
-        enter(this.treePage(this.child(page, top.index), false));
-        continue;
-      }
-      if (previous !== null && compareBytes(key, previous) <= 0) throw this.#disorder(page);
-      previous = key;
-      const { value, flags } = this.value(page, top.index);
-      if (!visit(key, value, page, flags)) return;
-      top.index++;
+      if (page.isLeaf) previous = last?.slice() ?? null;
+      return true;
+    };
+    try {
+      walk(inline ?? this.treePage(rootId!, true, (windows[0] ??= this.newWindow())), 0, true);
+    } finally {
+      this.#windows = windows;
     }
   }
 

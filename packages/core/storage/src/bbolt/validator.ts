@@ -6,9 +6,9 @@
  * caller can run it incrementally.
  */
 
-import { compareBytes } from "@kvorum/base";
+import { compareBytes, compareRanges } from "@kvorum/base";
 import { PAGE_HEADER_BYTES, PageFlag, readUint64 } from "./page.ts";
-import type { BboltReader, Page } from "./reader.ts";
+import type { BboltReader, Page, PageSource } from "./reader.ts";
 
 export interface BboltSummary {
   readonly pagesCount: number;
@@ -38,33 +38,37 @@ export function* validateBbolt(reader: BboltReader): Generator<void, BboltSummar
   let pages = 0;
   const roots: { id: number; lower: Uint8Array | null; upper: Uint8Array | null; depth: number }[] =
     [];
+  /** One for each depth, so that the keys of a page outlive the visits of its descendants. */
+  const windows: PageSource[] = [];
   const checkKeys = (page: Page, lower: Uint8Array | null, upper: Uint8Array | null): void => {
-    let previous = lower;
-    for (let i = 0; i < page.count; i++) {
-      const key = reader.key(page, i);
-      if (page.isLeaf) reader.value(page, i);
-      if (previous !== null) {
-        const order = compareBytes(key, previous);
-        // The first key may equal the parent's separator, which is the child's smallest key.
-        if (order < 0 || (order === 0 && i > 0)) {
-          throw reader.damage(`bbolt: page ${page.id} has a key out of order`, page.id);
-        }
-      }
-      previous = key;
+    const { bytes, count } = page;
+    for (let i = 0, start = 0, end = 0; i < count; i++) {
+      reader.locateKey(page, i);
+      if (page.isLeaf) reader.locateValue(page, i);
+      // The first key may equal the parent's separator, which is the child's smallest key.
+      const isInOrder =
+        i > 0
+          ? compareRanges(bytes, start, end, bytes, reader.keyStart, reader.keyEnd) < 0
+          : lower === null || compareBytes(lower, reader.key(page, 0)) <= 0;
+      if (!isInOrder) throw reader.damage(`bbolt: page ${page.id} has a key out of order`, page.id);
+      start = reader.keyStart;
+      end = reader.keyEnd;
     }
-    if (upper !== null && previous !== null && compareBytes(previous, upper) >= 0) {
+    if (upper !== null && count > 0 && compareBytes(reader.key(page, count - 1), upper) >= 0) {
       throw reader.damage(`bbolt: page ${page.id} has a key outside its range`, page.id);
     }
   };
   const walk = function* (treeRootId: number): Generator<void, void, void> {
     roots.push({ id: treeRootId, lower: null, upper: null, depth: 0 });
     for (let next = roots.pop(); next !== undefined; next = roots.pop()) {
-      const page = reader.treePage(next.id, next.depth === 0);
+      const window = (windows[next.depth] ??= reader.newWindow());
+      const page = reader.treePage(next.id, next.depth === 0, window);
       mark(page.id, page.overflow);
       if (next.depth > MAX_DEPTH) throw reader.damage("bbolt: the tree is too deep", page.id);
       checkKeys(page, next.lower, next.upper);
       if (!page.isLeaf) {
-        for (let i = 0; i < page.count; i++) {
+        // The first child is popped first, so that the window can read ahead.
+        for (let i = page.count - 1; i >= 0; i--) {
           roots.push({
             id: reader.child(page, i),
             lower: reader.key(page, i),

@@ -38,7 +38,8 @@ export class BboltView implements BackendView {
     if (found === undefined) return;
     this.#reader.scan(found, start, (key, value) => {
       if (end !== null && compareBytes(key, end) >= 0) return false;
-      return visit(key, value);
+      // As in the LMDB backend, only the records of bucket `key` are in reused memory.
+      return bucket === "key" ? visit(key, value) : visit(key.slice(), value.slice());
     });
   }
 

@@ -176,7 +176,9 @@ async function copyInto(
       let count = 0;
       let bytes = 0;
       let next: Uint8Array | null = null;
-      reader.scan(bucket, start, (key, value) => {
+      reader.scan(bucket, start, (key, view) => {
+        // The LMDB backend copies values, but others retain them.
+        const value = backend instanceof LmdbBackend ? view : view.slice();
         if (count === PAIRS_PER_SLICE || bytes >= BYTES_PER_SLICE) {
           next = key.slice();
           return false;

@@ -25,7 +25,9 @@ export function readBboltCommits(file: ReadableFile): Meta[] {
 /** A reader for which missing and unreadable pages hold zeros. */
 export function tolerantReader(file: ReadableFile, commit: Meta): BboltReader {
   const read = (offset: number, length: number) => readOrZeros(file, offset, length);
-  return new BboltReader({ path: file.path, sizeBytes: () => Infinity, read }, commit);
+  const tolerant = { path: file.path, sizeBytes: () => Infinity, read };
+  // One unreadable page would turn all pages that are read with it into zeros.
+  return new BboltReader(tolerant, commit, { readsAhead: false });
 }
 
 /** Returns null if `read` finds corruption. */

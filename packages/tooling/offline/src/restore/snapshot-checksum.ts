@@ -10,7 +10,7 @@ import { RestoreError } from "./restore-error.ts";
 
 const SECTOR_BYTES = 512;
 const CHECKSUM_BYTES = 32;
-const CHUNK_BYTES = 1 << 20;
+const CHUNK_BYTES = 256 << 10;
 
 /** @throws RestoreError if the checksum is wrong, incomplete, or missing and not optional. */
 export function verifySnapshotChecksum(options: {
@@ -29,8 +29,9 @@ export function verifySnapshotChecksum(options: {
     }
     const hash = createHash("sha256");
     const end = sizeBytes - CHECKSUM_BYTES;
+    const buffer = new Uint8Array(CHUNK_BYTES);
     for (let at = 0; at < end; at += CHUNK_BYTES) {
-      hash.update(file.read(at, Math.min(CHUNK_BYTES, end - at)));
+      hash.update(file.read(at, Math.min(CHUNK_BYTES, end - at), buffer));
       options.onProgress(at);
     }
     const expected = file.read(end, CHECKSUM_BYTES);

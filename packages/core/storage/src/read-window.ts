@@ -1,19 +1,19 @@
 /** Reads parts of a file into reused memory, and reads ahead while the accesses are sequential. */
 
 import { EMPTY_BYTES } from "@kvorum/base";
-import { VERIFY_READ_AHEAD_BYTES } from "../limits.ts";
-import type { ReadableFile } from "./lmdb-format.ts";
+import type { OpenFile } from "./file-system.ts";
+import { VERIFY_READ_AHEAD_BYTES } from "./limits.ts";
 
 /** An access that skips at most this many bytes is treated as sequential. */
 const MAX_GAP_BYTES = 16 << 10;
 
 export class ReadWindow {
-  readonly #file: ReadableFile;
+  readonly #file: Pick<OpenFile, "read">;
   readonly #buffers: Uint8Array[] = [EMPTY_BYTES, EMPTY_BYTES];
   #bytes: Uint8Array = EMPTY_BYTES;
   #offset = 0;
 
-  constructor(file: ReadableFile) {
+  constructor(file: Pick<OpenFile, "read">) {
     this.#file = file;
   }
 
