@@ -7,10 +7,7 @@
 import type { AppliedMarker, BackendView, ScanRange, Visit } from "./backend-port.ts";
 import { Batch } from "./batch.ts";
 import { type BucketName, revisionKey } from "./buckets.ts";
-import { mergeScan, type StoredPair } from "./merge.ts";
-
-/** Number of pairs that a merge reads from the underlying view at a time. */
-const PAIRS_PER_READ = 1000;
+import { mergeScan } from "./merge.ts";
 
 /**
  * A view with in-memory changes. It implements all backend methods that the `store` package
@@ -72,7 +69,10 @@ export class EditedView {
     const isAsBelow =
       changes.changes(bucket).size === 0 && (bucket !== "key" || changes.revisions.count === 0);
     if (isAsBelow) this.#below.scan(bucket, range, visit);
-    else mergeScan({ bucket, range, batches: [changes], base: this.#pairs(bucket, range) }, visit);
+    else {
+      const base = (visitBelow: Visit): void => this.#below.scan(bucket, range, visitBelow);
+      mergeScan({ bucket, range, batches: [changes], base }, visit);
+    }
   }
 
   /** No-op: changes are never persisted. */
@@ -87,22 +87,5 @@ export class EditedView {
 
   close(): void {
     this.#below.close();
-  }
-
-  *#pairs(bucket: BucketName, { start, end }: ScanRange): Generator<StoredPair, void, void> {
-    for (let next: Uint8Array | null = start; next !== null;) {
-      const pairs: StoredPair[] = [];
-      let rest: Uint8Array | null = null;
-      this.#below.scan(bucket, { start: next, end }, (key, value) => {
-        if (pairs.length === PAIRS_PER_READ) {
-          rest = key.slice();
-          return false;
-        }
-        pairs.push({ key: key.slice(), value: value.slice() });
-        return true;
-      });
-      yield* pairs;
-      next = rest;
-    }
   }
 }

@@ -32,7 +32,7 @@ import { bucketSeeds, checkedKey } from "./stored-value.ts";
 /** A record in its stored format. The value is valid until the cursor moves. */
 export interface ScannedPair extends StoredPair {
   /** True if the checksum is known to match or the value was not read. Otherwise, verify it. */
-  readonly isVerified?: boolean;
+  readonly isVerified: boolean;
 }
 
 /**
@@ -45,13 +45,11 @@ interface Level {
   node: number;
 }
 
-const DONE = { done: true, value: undefined } as const;
-
 /**
  * A cursor over one bucket. It is valid only while a read transaction pins the tree's pages.
  * The caller must call `return` when finished.
  */
-export class BucketCursor implements Iterator<ScannedPair, unknown, undefined> {
+export class BucketCursor {
   /**
    * The current record, set by `advance` and valid until the cursor moves. Its key is at
    * `keyStart..keyEnd` in the buffer of leaves, and its stored value at `bytes[start..end]`.
@@ -120,9 +118,11 @@ export class BucketCursor implements Iterator<ScannedPair, unknown, undefined> {
     this.#leaves = options.buffer ?? this.#block!.bytes;
   }
 
-  /** @throws CorruptionError if a page is malformed. */
-  next(): IteratorResult<ScannedPair> {
-    if (!this.advance()) return DONE;
+  /**
+   * Returns the current record. A value in bucket `key` is a view, because scans read millions of
+   * them. Values in other buckets are copies.
+   */
+  pair(): ScannedPair {
     const { keyStart } = this;
     const isVerified =
       this.bytes === this.#leaves ? this.#isLeafVerified : this.#range.needsOnlyLengths === true;
@@ -130,7 +130,7 @@ export class BucketCursor implements Iterator<ScannedPair, unknown, undefined> {
     for (let i = 0; i < key.length; i++) key[i] = this.#leaves[keyStart + i]!;
     const view = this.bytes.subarray(this.start, this.end);
     const value = this.#bucket === "key" ? view : view.slice();
-    return { done: false, value: { key, value, isVerified } };
+    return { key, value, isVerified };
   }
 
   /**
@@ -174,7 +174,7 @@ export class BucketCursor implements Iterator<ScannedPair, unknown, undefined> {
     return keyAt(this.#leaves, this.#leafStart, node);
   }
 
-  return(): IteratorResult<ScannedPair> {
+  return(): void {
     this.#file.giveBack(this.#levels.splice(0).map((level) => level.block));
     if (this.#block !== null) this.#file.giveBack([this.#block]);
     this.#block = null;
@@ -183,7 +183,6 @@ export class BucketCursor implements Iterator<ScannedPair, unknown, undefined> {
     this.#nodesEnd = 0;
     this.#hasSuccessor = false;
     this.#isLastLeaf = true;
-    return DONE;
   }
 
   /** Returns false after the last leaf of the tree. */

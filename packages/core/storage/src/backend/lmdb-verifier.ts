@@ -12,6 +12,7 @@ import type { CorruptionError } from "@kvorum/base";
 import { isCheckpointRecord } from "@kvorum/store";
 import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
 import { VERIFY_SLICE_BYTES } from "../limits.ts";
+import { ReadWindow } from "../read-window.ts";
 import { type BucketName, bucketNames } from "./buckets.ts";
 import { checkLeaf } from "./leaf-checksums.ts";
 import {
@@ -35,7 +36,6 @@ import {
   storeCorruption,
   TREE_BYTES,
 } from "./lmdb-format.ts";
-import { ReadWindow } from "../read-window.ts";
 import { findStaleDirectory, findStaleRoots } from "./stale-roots.ts";
 import { bucketSeeds, checkedKey } from "./stored-value.ts";
 

@@ -21,7 +21,7 @@ import type {
 } from "./backend-port.ts";
 import { Batch } from "./batch.ts";
 import { type BucketName, bucketNames, readUint64, revisionKey } from "./buckets.ts";
-import { mergeScan, type StoredPair } from "./merge.ts";
+import { mergeScan } from "./merge.ts";
 import { metaKeys } from "./meta-keys.ts";
 
 const NO_BATCHES: readonly Batch[] = [];
@@ -76,7 +76,9 @@ export class MemoryBackend implements Backend {
   scan(bucket: BucketName, range: ScanRange, visit: Visit): void {
     this.#assertOpen();
     const batches = [...this.#committed, this.#batch].reverse();
-    mergeScan({ bucket, range, batches, base: this.#tables.of(bucket).cursor(range.start) }, visit);
+    const base = (visitStored: Visit): void =>
+      this.#tables.of(bucket).scan(range.start, visitStored);
+    mergeScan({ bucket, range, batches, base }, visit);
   }
 
   getRevision(main: number, sub: number): Uint8Array | undefined {
@@ -210,7 +212,7 @@ export class MemoryBackend implements Backend {
       appliedIndex: value === undefined ? 0 : readUint64(value, 0),
       get: (bucket, key) => tables.of(bucket).get(bytesToLatin1(key)),
       scan: (bucket, range, visit) => {
-        const base = tables.of(bucket).cursor(range.start);
+        const base = (visitStored: Visit): void => tables.of(bucket).scan(range.start, visitStored);
         mergeScan({ bucket, range, batches: NO_BATCHES, base }, visit);
       },
       count: (bucket) => tables.of(bucket).count,
@@ -295,7 +297,7 @@ class Table {
     if (this.#keys.length > 2 * this.#values.size + 1000) this.#rebuild();
   }
 
-  *cursor(start: Uint8Array): Generator<StoredPair, void, void> {
+  scan(start: Uint8Array, visit: Visit): void {
     if (!this.#isSorted) this.#rebuild();
     const keys = this.#keys;
     const first = bytesToLatin1(start);
@@ -312,7 +314,7 @@ class Table {
       const value = this.#values.get(key);
       if (value === undefined || key === previous) continue;
       previous = key;
-      yield { key: latin1ToBytes(key), value };
+      if (!visit(latin1ToBytes(key), value)) return;
     }
   }
 

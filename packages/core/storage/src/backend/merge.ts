@@ -12,58 +12,60 @@ export interface StoredPair {
 
 /**
  * Visits the pairs of `base` in ascending order from `range.start`, with the batches' changes
- * applied. A newer batch overrides an older one. Always closes the base iterator.
- * @param batches - newest first.
+ * applied. A newer batch overrides an older one.
+ * @param options.batches - newest first.
+ * @param options.base - scans the stored pairs from `range.start`. It may continue past `range.end`.
  */
 export function mergeScan(
   options: {
     bucket: BucketName;
     range: ScanRange;
     batches: readonly Batch[];
-    base: Iterator<StoredPair, unknown, undefined>;
+    base: (visit: Visit) => void;
   },
   visit: Visit,
 ): void {
-  const { bucket, range, base } = options;
+  const { bucket, range } = options;
   const { start, end } = range;
-  try {
-    const layers: Layer[] = [];
-    for (const batch of options.batches) {
-      const layer = new Layer(batch.cursor(bucket, start));
-      if (layer.current !== null) layers.push(layer);
+  const layers = options.batches.map((batch) => new Layer(batch.cursor(bucket, start)));
+  let change = firstChange(layers);
+  let isStopped = false;
+  /** Visits a pair unless it is deleted. Returns false if the scan is over. */
+  const emit = (key: Uint8Array, value: Uint8Array | null): boolean => {
+    isStopped =
+      (end !== null && compareBytes(key, end) >= 0) || (value !== null && !visit(key, value));
+    return !isStopped;
+  };
+  const emitChange = ({ key, value }: BatchCursor): boolean => {
+    if (!emit(key, value)) return false;
+    for (const layer of layers) {
+      const { current } = layer;
+      if (current === change || (current !== null && compareBytes(current.key, key) === 0))
+        layer.advance();
     }
-    let next = base.next();
-    for (;;) {
-      const pair = next.done === true ? null : next.value;
-      let least: Layer | null = null;
-      for (const layer of layers) {
-        if (layer.current === null) continue;
-        // Layers are ordered newest first, so on equal keys the earlier layer wins.
-        if (least === null || compareBytes(layer.current.key, least.current!.key) < 0)
-          least = layer;
-      }
-      if (pair === null && least === null) return;
-      const order =
-        pair === null ? 1 : least === null ? -1 : compareBytes(pair.key, least.current!.key);
-      if (order < 0) {
-        if (end !== null && compareBytes(pair!.key, end) >= 0) return;
-        if (!visit(pair!.key, pair!.value)) return;
-        next = base.next();
-        continue;
-      }
-      const { key, value } = least!.current!;
-      if (end !== null && compareBytes(key, end) >= 0) return;
-      if (value !== null && !visit(key, value)) return;
-      if (order === 0) next = base.next();
-      for (const layer of layers) {
-        if (layer !== least && layer.current !== null && compareBytes(layer.current.key, key) === 0)
-          layer.advance();
-      }
-      least!.advance();
+    change = firstChange(layers);
+    return true;
+  };
+  options.base((key, value) => {
+    while (change !== null) {
+      const order = compareBytes(change.key, key);
+      if (order > 0) break;
+      if (!emitChange(change)) return false;
+      if (order === 0) return true;
     }
-  } finally {
-    base.return?.();
+    return emit(key, value);
+  });
+  while (!isStopped && change !== null) emitChange(change);
+}
+
+function firstChange(layers: readonly Layer[]): BatchCursor | null {
+  let first: BatchCursor | null = null;
+  for (const { current } of layers) {
+    // Layers are ordered newest first, so on equal keys the earlier layer wins.
+    if (current !== null && (first === null || compareBytes(current.key, first.key) < 0))
+      first = current;
   }
+  return first;
 }
 
 class Layer {
