@@ -162,6 +162,13 @@ export interface HistoryEvent {
   readonly createRevision: number;
 }
 
+export interface HistoryRange {
+  readonly fromRevision: number;
+  readonly fromSub?: number;
+  readonly beforeRevision: number;
+  readonly keys?: readonly string[] | null;
+}
+
 /** mvcc's interface for the watch hub, used to catch up watchers. */
 export interface HistoryReader {
   /** See `Backend.nowMs`. */
@@ -178,12 +185,10 @@ export interface HistoryReader {
    * `visit` returns false. Within `fromRevision`, starts at `fromSub`. `fromRevision` must be at
    * least `compactRevision`. Must not be called from `publish`, and `visit` must not call the
    * store.
+   * @param range.keys - if set, changes to other keys may be skipped.
    * @throws CorruptionError if a record is missing, before any later change is visited.
    */
-  scanEvents(
-    range: { fromRevision: number; fromSub?: number; beforeRevision: number },
-    visit: (event: HistoryEvent) => boolean,
-  ): void;
+  scanEvents(range: HistoryRange, visit: (event: HistoryEvent) => boolean): void;
   /**
    * Returns the prev_kv of a change to `key` at `revision`: a copy of the record at `revision - 1`.
    * Returns null if the key did not exist then or that revision is compacted. Must not be called

@@ -1,6 +1,5 @@
 /**
- * A record of bucket `key`, viewed as an event. Reused across records. Fields are materialized on
- * demand.
+ * A record of bucket `key`, viewed as an event. Reused across records.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -12,6 +11,7 @@ export class HistoryRecord implements HistoryEvent {
   revision = 0;
   sub = 0;
   isTombstone = false;
+  key = "";
   record: Uint8Array = new Uint8Array(0);
   readonly #reader: RecordReader = new RecordReader();
 
@@ -23,10 +23,7 @@ export class HistoryRecord implements HistoryEvent {
     this.isTombstone = isTombstoneKey(key);
     this.record = record;
     this.#reader.read(record);
-  }
-
-  get key(): string {
-    return bytesToLatin1(this.record, this.#reader.keyStart, this.#reader.keyEnd);
+    this.key = bytesToLatin1(record, this.#reader.keyStart, this.#reader.keyEnd);
   }
 
   get createRevision(): number {

@@ -20,12 +20,19 @@
 import { assert, CorruptionError, latin1ToBytes } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { Backend } from "../backend-port.ts";
-import type { HistoryEvent, HistoryReader, LeaseAttachments, RevisionSink } from "../interfaces.ts";
+import type {
+  HistoryEvent,
+  HistoryRange,
+  HistoryReader,
+  LeaseAttachments,
+  RevisionSink,
+} from "../interfaces.ts";
 import { DEFAULT_READ_SIZES, type ReadSizes } from "../read-limits.ts";
 import { ByteSlab } from "./byte-slab.ts";
 import { EventBuffer } from "./event-buffer.ts";
 import { HistoryGaps } from "./history-gaps.ts";
 import { HistoryRecord } from "./history-record.ts";
+import { visitKeyChanges } from "./key-changes.ts";
 import { KeyIndex } from "./key-index.ts";
 import { RECORD_COST_BYTES } from "./limits.ts";
 import { RecordFields, RecordReader, writeRecord, writeTombstoneRecord } from "./record.ts";
@@ -468,10 +475,30 @@ export class MvccStore implements HistoryReader {
     return this.backend.nowMs;
   }
 
-  scanEvents(
-    range: { fromRevision: number; fromSub?: number; beforeRevision: number },
-    visit: (event: HistoryEvent) => boolean,
-  ): void {
+  scanEvents(range: HistoryRange, visit: (event: HistoryEvent) => boolean): void {
+    const { keys, fromRevision, fromSub = 0, beforeRevision } = range;
+    if (keys == null || fromRevision <= this.#compactRevision) {
+      this.#scanAllEvents(range, visit);
+      return;
+    }
+    const event = new HistoryRecord();
+    const rest = visitKeyChanges(
+      this.index,
+      { keys, fromRevision, beforeRevision },
+      ({ main, sub, isTombstone }) => {
+        if (main === fromRevision && sub < fromSub) return true;
+        event.read(encodeRevisionKey(main, sub, isTombstone), this.recordAt(main, sub));
+        return visit(event);
+      },
+    );
+    if (rest === null || rest >= beforeRevision) return;
+    this.#scanAllEvents(
+      rest === fromRevision ? range : { fromRevision: rest, beforeRevision },
+      visit,
+    );
+  }
+
+  #scanAllEvents(range: HistoryRange, visit: (event: HistoryEvent) => boolean): void {
     const event = new HistoryRecord();
     event.revision = range.fromRevision;
     event.sub = (range.fromSub ?? 0) - 1;

@@ -65,6 +65,8 @@ export class CatchUpPass {
   readonly #lastRevision: number;
   readonly #table = new WatchTable();
   readonly #shares: ViewShare[] = [];
+  /** The watched keys, or null if a view has a range. */
+  #keys: string[] | null = [];
   readonly #kept: KeptEvent[] = [];
   readonly #slab = new ByteSlab();
   readonly #scratch = new EventScratch();
@@ -101,6 +103,8 @@ export class CatchUpPass {
     if (view.range.isInPass) return;
     view.range.isInPass = true;
     this.#table.add(view.range);
+    if (view.range.end === null) this.#keys?.push(view.range.begin);
+    else this.#keys = null;
   }
 
   /** Reads the history starting at `fromRevision`. */
@@ -108,10 +112,11 @@ export class CatchUpPass {
     const beforeRevision = this.#lastRevision + 1;
     this.endRevision = beforeRevision;
     const visit = (event: HistoryEvent): boolean => this.#visit(event);
-    this.#history.scanEvents({ fromRevision, beforeRevision }, visit);
+    const keys = this.#keys?.length ? this.#keys : null;
+    this.#history.scanEvents({ fromRevision, beforeRevision, keys }, visit);
     while (this.#rest !== null) {
       yield;
-      const range = { ...this.#rest, beforeRevision };
+      const range = { ...this.#rest, beforeRevision, keys };
       this.#rest = null;
       this.#stepCount = 0;
       this.#timer.reset();
