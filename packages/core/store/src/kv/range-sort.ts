@@ -3,8 +3,9 @@
  * order.
  */
 
-import { compareBytes, EMPTY_BYTES } from "@kvorum/base";
+import { compareBytes, equalBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
+import { ByteSlab } from "../mvcc/byte-slab.ts";
 import { SORT_CACHE_BYTES, SORT_SLICE_STEPS } from "../read-limits.ts";
 import { slicedSort } from "../sliced-sort.ts";
 import type { FoundRevision } from "./found-revision.ts";
@@ -54,55 +55,75 @@ function sortNumber(found: FoundRevision, target: number): number {
   return target === SortTarget.CREATE ? found.createRevision : found.version;
 }
 
+/** Greater than the length of any value. */
+const MAX_SHARED_BYTES = 2 ** 32;
+/** The number of bytes that a float holds exactly. */
+const HEAD_BYTES = 6;
+/** The approximate heap size of a typed array. */
+const VIEW_BYTES = 100;
+
 /**
- * The values of the rows being sorted. The first SORT_CACHE_BYTES bytes of values are cached, and
- * the remaining values are read on demand.
+ * The values of the rows being sorted. Each value is summarized by where and how it first differs
+ * from the value of the first row, so most comparisons need no bytes, even if the values are equal
+ * or have a long common prefix. The other values are read again, and cached up to SORT_CACHE_BYTES.
  */
 class SortValues {
   readonly #rows: Selection;
   readonly #found: FoundRevision;
-  /** Row i is cached at `#cache[#offsets[i], #offsets[i + 1])`. */
-  readonly #offsets: Uint32Array;
-  #cache: Uint8Array = EMPTY_BYTES;
-  #cachedRows = 0;
+  #pivot: Uint8Array | null = null;
+  /** For each row, the bytes after the prefix that it shares with the pivot. -1 if it equals the pivot. */
+  readonly #heads: Float64Array;
+  readonly #slab = new ByteSlab();
+  #cache: (Uint8Array | undefined)[] | null = null;
+  #cachedBytes = 0;
 
   constructor(rows: Selection, found: FoundRevision) {
     this.#rows = rows;
     this.#found = found;
-    this.#offsets = new Uint32Array(rows.length + 1);
+    this.#heads = new Float64Array(rows.length);
   }
 
-  /**
-   * Reads the value of the next row. Returns the value's first six bytes as a number, which is
-   * enough to decide most comparisons.
-   */
+  /** Reads the value of the next row. If the results for two rows differ, they are in value order. */
   add(row: number): number {
     const { value } = this.#rows.load(row, this.#found);
-    const start = this.#offsets[row]!;
-    const end = start + value.length;
-    if (row === this.#cachedRows && end <= SORT_CACHE_BYTES) {
-      if (end > this.#cache.length) {
-        const grown = new Uint8Array(Math.min(2 * end, SORT_CACHE_BYTES));
-        grown.set(this.#cache);
-        this.#cache = grown;
-      }
-      this.#cache.set(value, start);
-      this.#offsets[++this.#cachedRows] = end;
+    const pivot = (this.#pivot ??= value.slice());
+    if (equalBytes(value, pivot)) {
+      this.#heads[row] = -1;
+      return 0;
     }
-    let prefix = 0;
-    for (let i = 0; i < 6; i++) prefix = prefix * 0x100 + (value[i] ?? 0);
-    return prefix;
+    const length = Math.min(value.length, pivot.length);
+    let shared = 0;
+    while (shared < length && value[shared] === pivot[shared]) shared++;
+    let head = 0;
+    for (let i = shared; i < shared + HEAD_BYTES; i++) {
+      head = head * 0x100 + (i < value.length ? value[i]! : 0);
+    }
+    this.#heads[row] = head;
+    const isLess = shared < length ? value[shared]! < pivot[shared]! : value.length < pivot.length;
+    // A value that shares more with the pivot is closer to it.
+    return isLess ? shared - MAX_SHARED_BYTES : MAX_SHARED_BYTES - shared;
   }
 
+  /** Compares two rows for which `add` has returned the same number. */
   compare(a: number, b: number): number {
-    // Reading the second value invalidates the backend's view of the first.
-    const first = a < this.#cachedRows ? this.#value(a) : this.#value(a).slice();
+    const head = this.#heads[a]!;
+    if (head !== this.#heads[b] || head < 0) return head - this.#heads[b]!;
     this.#found.budget.visits--;
-    return compareBytes(first, this.#value(b));
+    const first = this.#value(a);
+    // Reading the second value invalidates the backend's view of the first.
+    return compareBytes(first === this.#cache![a] ? first : first.slice(), this.#value(b));
   }
 
   #value(row: number): Uint8Array {
-    if (row >= this.#cachedRows) return this.#rows.load(row, this.#found).value;
-    return this.#cache.subarray(this.#offsets[row], this.#offsets[row + 1]);
+    this.#cache ??= new Array(this.#rows.length);
+    const cached = this.#cache[row];
+    if (cached !== undefined) return cached;
+    const { value } = this.#rows.load(row, this.#found);
+    if (this.#cachedBytes >= SORT_CACHE_BYTES) return value;
+    this.#cachedBytes += value.length + VIEW_BYTES;
+    const copy = this.#slab.take(value.length);
+    copy.set(value);
+    this.#cache[row] = copy;
+    return copy;
   }
 }

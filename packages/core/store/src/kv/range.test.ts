@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { SeededRandom } from "@kvorum/base";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { bytes, failsWith, rangeRequest, StoreHarness, text } from "../testing/store-harness.ts";
 import { checkRange } from "./range-plan.ts";
@@ -217,4 +218,25 @@ test("range() supports arbitrary bytes in keys and returns keys in byte order", 
   for (const key of keys) h.put(key, "v");
   const listed = h.range("\0", ALL).kvs.map((kv) => text(kv.key));
   assert.deepEqual(listed, [...keys].sort());
+});
+
+test("a sort by value matches a plain sort for equal values and common prefixes (seed 7)", () => {
+  const random = new SeededRandom(7);
+  const parts = ["", "\0", "a", "b", "\xff", "common prefix ", "\0".repeat(7)];
+  for (let round = 0; round < 40; round++) {
+    const h = new StoreHarness();
+    const pairs = Array.from({ length: 60 }, (_, i) => ({
+      key: `k${100 + i}`,
+      value: Array.from({ length: 3 }, () => random.pick(parts)).join(""),
+    }));
+    for (const { key, value } of pairs) h.put(key, value);
+    const sign = round % 2 === 0 ? 1 : -1;
+    const sortOrder = sign === 1 ? SortOrder.ASCEND : SortOrder.DESCEND;
+    const { kvs } = h.range("k", { rangeEnd: "l", sortTarget: SortTarget.VALUE, sortOrder });
+    pairs.sort((a, b) => sign * (Number(a.value > b.value) - Number(a.value < b.value)));
+    assert.deepEqual(
+      kvs.map(({ key }) => text(key)),
+      pairs.map(({ key }) => key),
+    );
+  }
 });
