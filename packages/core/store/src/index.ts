@@ -103,6 +103,7 @@ export { isCheckpointRecord } from "./mvcc/index-checkpoint.ts";
 export { type Interval, IntervalList } from "./mvcc/interval-list.ts";
 export type { KeyBrowser, RevisionPosition } from "./mvcc/key-browser.ts";
 export type { StoredHash } from "./mvcc/kv-hash.ts";
+export { LiveKeyCount } from "./mvcc/live-key-count.ts";
 export { NO_VALUE, type SizeObserver } from "./mvcc/mvcc-store.ts";
 export { type IndexSource, loadKeyIndex, type StoredIndex } from "./mvcc/restore.ts";
 export { hasRestoreMark, writeRestoreMark } from "./mvcc/restore-mark.ts";

@@ -1,4 +1,4 @@
-import { bytesToUtf8, CorruptionError, utf8ToBytes } from "@kvorum/base";
+import { BufferedCrc32c, bytesToUtf8, CorruptionError, utf8ToBytes } from "@kvorum/base";
 import {
   badArguments,
   type CommandCall,
@@ -9,8 +9,14 @@ import {
   type Rendering,
   render,
 } from "@kvorum/command-kit";
-import { type DatabaseFile, lastRevision, loadState, wrapExpectedError } from "@kvorum/offline";
+import {
+  checkStateWithoutKeys,
+  type DatabaseFile,
+  lastRevision,
+  wrapExpectedError,
+} from "@kvorum/offline";
 import { fastCrc32c } from "@kvorum/storage";
+import { LiveKeyCount } from "@kvorum/store";
 import { requireCurrent } from "./current-database.ts";
 import { openBackup } from "./open-backup.ts";
 import { databaseArgument, requireFile } from "./open-file.ts";
@@ -71,13 +77,16 @@ function checkIntegrity(database: DatabaseFile): void {
 }
 
 function statusOf(database: DatabaseFile, progress: Progress): SnapshotStatus {
-  let hash = 0;
+  const hash = new BufferedCrc32c(fastCrc32c);
+  const keys = new LiveKeyCount();
   let doneBytes = 0;
   let recordsCount = 0;
   for (const bucket of database.buckets) {
-    hash = fastCrc32c(utf8ToBytes(bucket), hash);
+    hash.add(utf8ToBytes(bucket));
     database.scan(bucket, (key, value) => {
-      hash = fastCrc32c(value, fastCrc32c(key, hash));
+      hash.add(key);
+      hash.add(value);
+      if (bucket === "key") keys.add(key, value);
       doneBytes += key.length + value.length;
       if (++recordsCount % 1000 === 0) progress.at(doneBytes);
       return true;
@@ -87,10 +96,11 @@ function statusOf(database: DatabaseFile, progress: Progress): SnapshotStatus {
   const version = bytesToUtf8(
     database.view.get("meta", utf8ToBytes("storageVersion")) ?? new Uint8Array(0),
   );
+  checkStateWithoutKeys(database);
   return {
-    hash,
+    hash: hash.value,
     revision: lastRevision(database.view),
-    totalKey: loadState(database).keysCount,
+    totalKey: keys.count,
     totalSize: database.sizeBytes,
     version,
   };

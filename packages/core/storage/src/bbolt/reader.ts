@@ -146,7 +146,10 @@ export class BboltReader {
   }
 
   /** Reads a page of any type, including its overflow pages. */
-  rawPage(id: number, source: PageSource = this.#file): { bytes: Uint8Array; flags: number; count: number; overflow: number } {
+  rawPage(
+    id: number,
+    source: PageSource = this.#file,
+  ): { bytes: Uint8Array; flags: number; count: number; overflow: number } {
     const { pageBytes, highWaterMark } = this.meta;
     if (id < 2 || id >= highWaterMark) throw this.damage(`bbolt: page id ${id} is out of range`, 0);
     let bytes = source.read(id * pageBytes, pageBytes);

@@ -9,7 +9,7 @@
  */
 
 import { join } from "node:path";
-import { bytesToUtf8, equalBytes, type Timers, utf8ToBytes } from "@kvorum/base";
+import { BufferedCrc32c, bytesToUtf8, equalBytes, type Timers, utf8ToBytes } from "@kvorum/base";
 import type { Amendment, Backend, BuiltStore, ImportResult } from "../backend/backend-port.ts";
 import {
   type BucketName,
@@ -170,7 +170,7 @@ async function copyInto(
       unknownBuckets.push(name);
       continue;
     }
-    let checksum = 0;
+    const checksum = new BufferedCrc32c(fastCrc32c);
     let start: Uint8Array | null = new Uint8Array(0);
     while (start !== null) {
       let count = 0;
@@ -185,7 +185,8 @@ async function copyInto(
         }
         count++;
         bytes += value.length;
-        checksum = fastCrc32c(value, fastCrc32c(key, checksum));
+        checksum.add(key);
+        checksum.add(value);
         if (name === "key" && isRevisionKey(key)) {
           const isTombstone = key.length === TOMBSTONE_KEY_BYTES;
           backend.putRevision(readUint64(key, 0), readUint64(key, 9), isTombstone, value);
@@ -200,7 +201,7 @@ async function copyInto(
       if (isFull) await durable(backend);
       else await yieldOrAbort(options);
     }
-    checksums.set(name, checksum);
+    checksums.set(name, checksum.value);
   }
   backend.put("kvorum", originKey, originOf(reader));
   await durable(backend);
@@ -246,7 +247,7 @@ export async function differingBuckets(
 type Scan = (start: Uint8Array, visit: (key: Uint8Array, value: Uint8Array) => boolean) => void;
 
 async function checksumOf(scan: Scan, timers: Timers): Promise<number> {
-  let checksum = 0;
+  const checksum = new BufferedCrc32c(fastCrc32c);
   let start: Uint8Array | null = new Uint8Array(0);
   while (start !== null) {
     let count = 0;
@@ -256,13 +257,14 @@ async function checksumOf(scan: Scan, timers: Timers): Promise<number> {
         next = key.slice();
         return false;
       }
-      checksum = fastCrc32c(value, fastCrc32c(key, checksum));
+      checksum.add(key);
+      checksum.add(value);
       return true;
     });
     start = next;
     await yieldOrAbort({ timers });
   }
-  return checksum;
+  return checksum.value;
 }
 
 /**

@@ -4,12 +4,12 @@
  * revisions that compaction may have deleted on one member but not yet on another.
  */
 
-import { type Crc32c, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
+import { BufferedCrc32c, type Crc32c, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { Backend, ChecksumSlice } from "../backend-port.ts";
 import { ReadTimer } from "../read-timer.ts";
 import type { KeyIndex } from "./key-index.ts";
-import { HASH_BUFFER_BYTES, HASH_SLICE_BYTES, HASH_SLICE_RECORDS } from "./limits.ts";
+import { HASH_SLICE_BYTES, HASH_SLICE_RECORDS } from "./limits.ts";
 import type { MvccStore } from "./mvcc-store.ts";
 import { RecordReader } from "./record.ts";
 import {
@@ -38,23 +38,18 @@ interface StoredHashes {
 
 /** An incremental HashKV computation. */
 export class KvHash {
-  readonly #crc32c: Crc32c;
   readonly #compactRevision: number;
-  /** Checksum of all input except the bytes still in the buffer. */
-  #checksum: number;
-  readonly #buffer: Uint8Array = new Uint8Array(HASH_BUFFER_BYTES);
-  #bufferedBytes = 0;
+  readonly #checksum: BufferedCrc32c;
 
   constructor(crc32c: Crc32c, compactRevision: number) {
-    this.#crc32c = crc32c;
     this.#compactRevision = compactRevision;
-    this.#checksum = crc32c(BUCKET_NAME, 0);
+    this.#checksum = new BufferedCrc32c(crc32c);
+    this.#checksum.add(BUCKET_NAME);
   }
 
   /** The checksum of all input so far. */
   get value(): number {
-    this.#flush();
-    return this.#checksum;
+    return this.#checksum.value;
   }
 
   /**
@@ -67,8 +62,8 @@ export class KvHash {
     facts: { main: number; isTombstone: boolean; counts: boolean },
   ): void {
     if (!this.#covers(facts.main, facts.isTombstone, facts.counts)) return;
-    this.#add(key);
-    this.#add(value);
+    this.#checksum.add(key);
+    this.#checksum.add(value);
   }
 
   /**
@@ -93,14 +88,14 @@ export class KvHash {
       includes,
     });
     if (committed != null) {
-      this.#checksum = committed.checksum;
+      this.#checksum.value = committed.checksum;
       return committed.next;
     }
     return scanSlice(backend, "key", range, (key, value) => {
       checkRevisionKey(key);
       if (!includes(mainOf(key), subOf(key), isTombstoneKey(key), () => value)) return;
-      this.#add(key);
-      this.#add(value);
+      this.#checksum.add(key);
+      this.#checksum.add(value);
     });
   }
 
@@ -108,23 +103,6 @@ export class KvHash {
     if (main > this.#compactRevision) return true;
     // Older releases delete a tombstone at the compact revision, newer ones keep it.
     return counts && !(main === this.#compactRevision && isTombstone);
-  }
-
-  #add(bytes: Uint8Array): void {
-    if (bytes.length > HASH_BUFFER_BYTES - this.#bufferedBytes) this.#flush();
-    if (bytes.length > HASH_BUFFER_BYTES) {
-      this.#checksum = this.#crc32c(bytes, this.#checksum);
-      return;
-    }
-    this.#buffer.set(bytes, this.#bufferedBytes);
-    this.#bufferedBytes += bytes.length;
-  }
-
-  #flush(): void {
-    if (this.#bufferedBytes === 0) return;
-    const waiting = this.#buffer.subarray(0, this.#bufferedBytes);
-    this.#checksum = this.#crc32c(waiting, this.#checksum);
-    this.#bufferedBytes = 0;
   }
 }
 

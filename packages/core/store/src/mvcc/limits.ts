@@ -55,9 +55,6 @@ export const HASH_SLICE_RECORDS = 500;
  */
 export const HASH_SLICE_BYTES = 256 * 1024;
 
-/** Small records are collected up to this size, and added to the checksum in one call. */
-export const HASH_BUFFER_BYTES = 64 * 1024;
-
 /** Number of compaction hashes kept. The oldest is evicted first. */
 export const STORED_COMPACTION_HASHES = 10;
 

@@ -1,6 +1,6 @@
 /** Loads the state in a database file with the server's own code. Nothing is written back. */
 
-import { EditedView, fastCrc32c } from "@kvorum/storage";
+import { type BucketName, EditedView, fastCrc32c } from "@kvorum/storage";
 import { type KeyspaceImage, Store, writeKeyspaceImage } from "@kvorum/store";
 import type { DatabaseFile } from "./database-file.ts";
 
@@ -22,6 +22,27 @@ export function loadState({ view, sizeBytes }: DatabaseFile, keyspace?: Keyspace
     minLeaseTtlSeconds: MIN_LEASE_TTL_SECONDS,
     quotaBackendBytes: NO_QUOTA,
     maxLearners: Number.POSITIVE_INFINITY,
+  });
+}
+
+/**
+ * Checks that the members, leases, users and other state besides the keys can be loaded.
+ * @throws CorruptionError
+ */
+export function checkStateWithoutKeys(database: DatabaseFile): void {
+  const { view } = database;
+  const isHidden = (bucket: BucketName): boolean => bucket === "key" || bucket === "kvorum";
+  loadState({
+    ...database,
+    view: {
+      appliedIndex: view.appliedIndex,
+      get: (bucket, key) => (isHidden(bucket) ? undefined : view.get(bucket, key)),
+      scan: (bucket, range, visit) => {
+        if (!isHidden(bucket)) view.scan(bucket, range, visit);
+      },
+      count: (bucket) => (isHidden(bucket) ? 0 : view.count(bucket)),
+      close: () => {},
+    },
   });
 }
 
