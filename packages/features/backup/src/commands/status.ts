@@ -52,6 +52,7 @@ function detailsOf({
   holes = [],
   lastFull,
   lastVerified,
+  stall = "",
   unreadable = [],
 }: MemberBackupStatus): string[] {
   const depth =
@@ -69,6 +70,7 @@ function detailsOf({
     ],
     ["Verified", lastVerified === null ? "not yet" : `${lastVerified.time}, ${depth}`],
     ["Activity", activity && ACTIVITIES[activity]],
+    ["Stalled", stall || null],
     ...holes.map((hole) => ["Hole", hole]),
     ...unreadable.map((message) => ["Warning", message]),
     ...Object.entries(errors).map(([operation, message]) => ["Error", `${operation}: ${message}`]),

@@ -259,14 +259,23 @@ export class Backups {
   status(): MemberBackupStatus {
     const { clock, failure, replica } = this.#host;
     const { location, segmentIntervalMs } = this.#settings;
-    const isStalled = clock.monotonicMs() - this.#progressMs > this.#takeoverMs + segmentIntervalMs;
+    const idleMs = clock.monotonicMs() - this.#progressMs;
+    const isStalled = idleMs > this.#takeoverMs + segmentIntervalMs;
     const segment = failure ?? this.#syncError;
     const errors = {
       ...this.#status.errors,
       ...(segment === null ? {} : { segment }),
     };
+    const wait = `nothing has been archived for ${Math.floor(idleMs / 1000)} s; check that ${this.#endpoint || location.url} responds`;
+    const isIsolated = replica.leaderSilenceMs >= this.#takeoverMs;
+    const stall = isIsolated
+      ? "the member has no contact with a leader"
+      : this.#isWriter && isStalled
+        ? wait
+        : null;
     return {
       ...this.#status,
+      ...(stall !== null && { stall }),
       errors: Object.fromEntries(
         Object.entries(errors).map(([name, text]) => [
           name,
@@ -277,10 +286,7 @@ export class Backups {
       destination: location.url,
       endpoint: this.#endpoint,
       role: this.#isWriter ? "writer" : "standby",
-      healthy:
-        failure === null &&
-        replica.leaderSilenceMs < this.#takeoverMs &&
-        !(this.#isWriter && isStalled),
+      healthy: failure === null && stall === null,
       lagSeconds: this.lagSeconds,
     };
   }

@@ -10,7 +10,9 @@ import {
   route,
   schema,
 } from "@kvorum/feature-kit";
+import type { BackupSettings } from "../writer/protocol.ts";
 import type { Backups } from "./backups.ts";
+import { restoreSettingsOf } from "./restore-settings.ts";
 
 const BACKUP_FAILED: ProblemType = {
   code: "BackupFailed",
@@ -46,26 +48,29 @@ const schemas = {
     problems: schema.array(schema.string),
     holes: schema.array(schema.string),
   }),
-  BackupStatus: schema.object({
-    destination: schema.string,
-    endpoint: schema.string,
-    role: { enum: ["writer", "standby"] },
-    healthy: schema.boolean,
-    lagSeconds: { type: "number", minimum: 0 },
-    chain: schema.nullable(schema.string),
-    archived: schema.nullable(schema.ref("BackupPoint")),
-    neededIndex: schema.nullable(schema.integer),
-    lastFull: schema.nullable(schema.ref("FullBackup")),
-    lastVerified: schema.nullable(
-      schema.object({ time, depth: { enum: ["replay", "checksums"] } }),
-    ),
-    activity: { enum: ["full", "verify", "retention", null] },
-    holes: schema.array(schema.string),
-    errors: { type: "object", additionalProperties: schema.string },
-  }),
+  BackupStatus: schema.object(
+    {
+      destination: schema.string,
+      endpoint: schema.string,
+      role: { enum: ["writer", "standby"] },
+      healthy: schema.boolean,
+      lagSeconds: { type: "number", minimum: 0 },
+      chain: schema.nullable(schema.string),
+      archived: schema.nullable(schema.ref("BackupPoint")),
+      neededIndex: schema.nullable(schema.integer),
+      lastFull: schema.nullable(schema.ref("FullBackup")),
+      lastVerified: schema.nullable(
+        schema.object({ time, depth: { enum: ["replay", "checksums"] } }),
+      ),
+      activity: { enum: ["full", "verify", "retention", null] },
+      holes: schema.array(schema.string),
+      errors: { type: "object", additionalProperties: schema.string },
+    },
+    { stall: schema.string },
+  ),
 };
 
-export function backupFeature(backups: Backups): ApiFeature {
+export function backupFeature(backups: Backups, settings: BackupSettings): ApiFeature {
   const member = schema.object({
     id: schema.string,
     name: schema.string,
@@ -100,10 +105,15 @@ export function backupFeature(backups: Backups): ApiFeature {
       query: {},
       responses: {
         200: jsonResponse(
-          "The chains",
+          "The chains, and the settings that `kvorum backup restore` needs to read them",
           schema.object({
             destination: schema.string,
             chains: schema.array(schema.ref("BackupChain")),
+            restore: schema.object({
+              flags: schema.array(schema.string),
+              encrypted: schema.boolean,
+              identityFile: schema.string,
+            }),
           }),
         ),
       },
@@ -114,6 +124,7 @@ export function backupFeature(backups: Backups): ApiFeature {
         jsonReply(200, {
           destination: backups.status().destination,
           chains: await backups.list().catch(fail("did not happen")),
+          restore: restoreSettingsOf(settings, process.env),
         }),
     }),
     route({

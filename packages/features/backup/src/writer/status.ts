@@ -20,6 +20,8 @@ export interface MemberBackupStatus extends ArchiverStatus {
    * progress.
    */
   readonly healthy: boolean;
+  /** Why the member makes no progress. An operation that hangs has no entry in `errors` yet. */
+  readonly stall?: string;
   /** The age of the oldest applied entry that is not archived. */
   readonly lagSeconds: number;
 }

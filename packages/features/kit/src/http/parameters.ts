@@ -81,7 +81,8 @@ export function choice<const Value extends string>(
   );
 }
 
-const DURATION = /^([0-9]{1,10}(?:\.[0-9]{1,3})?)(ms|s|m|h)?$/;
+const AMOUNT = "[0-9]{1,10}(?:\\.[0-9]{1,3})?";
+const DURATION = RegExp(`^(?:${AMOUNT}|(?:${AMOUNT}(?:ms|s|m|h)){1,4})$`);
 const UNIT_MS: { readonly [unit: string]: number } = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 
 /** The value is in milliseconds. */
@@ -93,8 +94,10 @@ export function duration(
   const bound = Number.isFinite(maxMs) ? `, at most ${maxMs / 60_000}m` : "";
   const expected = `${sign} number of seconds or a duration such as 500ms, 30s or 5m${bound}`;
   return scalar(description, expected, { type: "string", pattern: DURATION.source }, (text) => {
-    const [, amount, unit = "s"] = DURATION.exec(text) ?? [];
-    const ms = Number(amount) * UNIT_MS[unit]!;
+    if (!DURATION.test(text)) return undefined;
+    let ms = 0;
+    for (const [, amount, unit = "s"] of text.matchAll(/([0-9.]+)(ms|s|m|h)?/g))
+      ms += Number(amount) * UNIT_MS[unit]!;
     return ms >= minMs && ms <= maxMs ? ms : undefined;
   });
 }

@@ -50,6 +50,8 @@ test("an invalid, repeated or contradictory value is rejected", () => {
   assert.throws(() => bind('{"keys":["a","b","c","d"]}'), /at most 2 times/);
   assert.throws(() => bind("prefix=ab", "prefix=a"), /prefix has different values/);
   assert.throws(() => bind('{"dryRun":false}', "dryRun=true"), /dryRun has different values/);
+  assert.equal(bind('{"ttl":5400.5}', "ttl=1h30m500ms"), "ttl=1h30m500ms");
+  assert.throws(() => bind("ttl=1h30"), /ttl must be/);
   assert.equal(bind('{"ttl":60,"prefix":"a"}', "ttl=1m&prefix=a"), "ttl=1m&prefix=a");
 });
 

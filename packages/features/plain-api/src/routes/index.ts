@@ -12,6 +12,7 @@ import {
 } from "@kvorum/feature-kit";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import * as administration from "./administration.ts";
+import { getAuthState } from "./auth-state.ts";
 import { getCluster } from "./cluster.ts";
 import { getHistory } from "./history.ts";
 import * as keys from "./keys.ts";
@@ -71,6 +72,7 @@ export const builtInRoutes: readonly Route[] = [
   locks.acquire, locks.inspect, locks.release, locks.listQueues,
   watch.watch, watch.poll,
   session.login, session.logout, session.me,
+  getAuthState,
   getCluster, getStats, getStatsHistory,
   administration.rpc, administration.snapshot,
   openApi, problemType,

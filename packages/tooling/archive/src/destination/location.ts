@@ -50,6 +50,14 @@ export function configuredEndpoint(
   return endpoint || environment["AWS_ENDPOINT_URL_S3"] || environment["AWS_ENDPOINT_URL"] || "";
 }
 
+/** Returns the region from the flag or the environment, unvalidated. Empty if none is set. */
+export function configuredRegion(
+  { region }: Pick<S3Settings, "region">,
+  environment: Environment,
+): string {
+  return region || environment["AWS_REGION"] || environment["AWS_DEFAULT_REGION"] || "";
+}
+
 /** Returns the configured endpoint, normalized for comparison and without credentials. Empty for AWS. */
 export function endpointOrigin(
   settings: Pick<S3Settings, "endpoint">,

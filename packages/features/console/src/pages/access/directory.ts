@@ -1,7 +1,7 @@
 /** Reads all users and roles. */
 
 import { fromBase64 } from "@kvorum/key-formats/bytes";
-import { rpc } from "../../api/client.ts";
+import { get, rpc } from "../../api/client.ts";
 import { isProblem } from "../../api/problem.ts";
 import type { Permission } from "../../api/types.ts";
 import { ALL_KEYS, ROOT, type StoredPermission, spanOfRange } from "./permissions.ts";
@@ -23,9 +23,12 @@ export interface Subject {
 
 export interface User extends Subject {
   readonly roles: readonly string[];
+  /** False for a user who can sign in only with a certificate, and cannot get a password. */
+  readonly hasPassword: boolean;
 }
 
 export interface Directory {
+  readonly isAuthEnabled: boolean;
   readonly users: readonly User[];
   readonly roles: readonly Subject[];
 }
@@ -42,40 +45,63 @@ const ROOT_ROLE: Subject = {
 };
 
 /** Returns the names of all roles, starting with root. */
-export async function listRoles(signal: AbortSignal): Promise<string[]> {
+async function listRoles(signal: AbortSignal): Promise<string[]> {
   const { roles = [] } = await rpc<{ roles?: string[] }>("auth/role/list", {}, signal);
   return [ROOT, ...roles.filter((name) => name !== ROOT)];
 }
 
-export async function listUsers(signal: AbortSignal): Promise<string[]> {
+async function listUsers(signal: AbortSignal): Promise<string[]> {
   return (await rpc<{ users?: string[] }>("auth/user/list", {}, signal)).users ?? [];
 }
 
-export async function readRole(role: string, signal: AbortSignal): Promise<Subject> {
+async function readRole(role: string, signal: AbortSignal): Promise<Subject> {
   if (role === ROOT) return ROOT_ROLE;
   const { perm = [] } = await rpc<{ perm?: StoredPermission[] }>("auth/role/get", { role }, signal);
   return { name: role, grants: perm.map((stored) => grantOf(role, stored)) };
 }
 
-export async function readRolesOf(name: string, signal?: AbortSignal): Promise<string[]> {
+async function readRolesOf(name: string, signal: AbortSignal): Promise<string[]> {
   return (await rpc<{ roles?: string[] }>("auth/user/get", { name }, signal)).roles ?? [];
 }
 
 /** Returns the names of the users who have `role`. */
-export async function readHolders(role: string, signal: AbortSignal): Promise<string[]> {
-  const holders = await readEach(await listUsers(signal), async (name) =>
-    (await readRolesOf(name, signal)).includes(role) ? [name] : [],
-  );
-  return holders.flat();
+export const holdersOf = ({ users }: Directory, role: string): string[] =>
+  users.filter(({ roles }) => roles.includes(role)).map(({ name }) => name);
+
+export const userOf = ({ users }: Directory, name: string) =>
+  users.find((user) => user.name === name);
+
+export const roleOf = ({ roles }: Directory, name: string) =>
+  roles.find((role) => role.name === name);
+
+interface AuthState {
+  readonly enabled: boolean;
+  readonly revision: number;
+  readonly usersWithoutPassword: readonly string[];
 }
 
+let cached:
+  | { readonly revision: number; readonly lists: Omit<Directory, "isAuthEnabled"> }
+  | undefined;
+
+/**
+ * Each read of a user or a role creates a Raft entry, so they are read again only if the auth
+ * revision has changed.
+ */
 export async function readDirectory(signal: AbortSignal): Promise<Directory> {
+  const { enabled, revision, usersWithoutPassword } = await get<AuthState>("auth", {}, signal);
+  if (cached?.revision !== revision)
+    cached = { revision, lists: await readLists(usersWithoutPassword, signal) };
+  return { isAuthEnabled: enabled, ...cached.lists };
+}
+
+async function readLists(usersWithoutPassword: readonly string[], signal: AbortSignal) {
   const [userNames, roleNames] = await Promise.all([listUsers(signal), listRoles(signal)]);
   const roles = await readEach(roleNames, (role) => readRole(role, signal));
   const users = await readEach(userNames, async (name) => {
     const held = await readRolesOf(name, signal);
     const grants = roles.filter((role) => held.includes(role.name)).flatMap((role) => role.grants);
-    return { name, roles: held, grants };
+    return { name, roles: held, grants, hasPassword: !usersWithoutPassword.includes(name) };
   });
   return { users, roles };
 }

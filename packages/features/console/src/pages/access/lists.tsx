@@ -11,16 +11,10 @@ import { Menu } from "../../ui/menu.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-import type { DirectoryView, Grant, Subject, User } from "./directory.ts";
+import { type DirectoryView, type Grant, holdersOf, type Subject, type User } from "./directory.ts";
 import { PermissionList, RoleBadges } from "./labels.tsx";
 import { ROOT } from "./permissions.ts";
-import {
-  addPermission,
-  addRole,
-  deleteRole,
-  holdersOf,
-  revokePermission,
-} from "./role-dialogs.tsx";
+import { addPermission, addRole, deleteRole, revokePermission } from "./role-dialogs.tsx";
 import { addUser, changePassword, deleteUser, editRoles } from "./user-dialogs.tsx";
 
 export function useNameFilter(label: string) {
@@ -100,8 +94,12 @@ function UserActions({ view, user }: { view: DirectoryView; user: User }) {
     <Menu
       label={`Actions for ${visible(user.name)}`}
       items={[
-        mayChange && { title: "Edit roles", icon: Tags, run: () => editRoles(view, user) },
-        mayChange && { title: "Change password", icon: KeyRound, run: () => changePassword(user) },
+        mayChange && { title: "Edit roles", icon: Tags, run: () => editRoles(view, user.name) },
+        mayChange && {
+          title: "Change password",
+          icon: KeyRound,
+          run: () => changePassword(view, user.name),
+        },
         {
           title: "Check a key",
           icon: ScanSearch,
@@ -112,7 +110,7 @@ function UserActions({ view, user }: { view: DirectoryView; user: User }) {
             title: "Delete",
             icon: Trash2,
             isDanger: true,
-            run: () => deleteUser(view, user),
+            run: () => deleteUser(view, user.name),
           },
       ]}
     />
@@ -156,7 +154,7 @@ export function RoleList({ view }: { view: DirectoryView }) {
             header: "Permissions",
             cell: (role) =>
               role.grants.length === 0 && canAdminister() ? (
-                <Button isSmall icon={Plus} onClick={() => addPermission(view, role)}>
+                <Button isSmall icon={Plus} onClick={() => addPermission(view, role.name)}>
                   Add permission
                 </Button>
               ) : (
@@ -183,12 +181,16 @@ export function RoleList({ view }: { view: DirectoryView }) {
                 <Menu
                   label={`Actions for ${visible(role.name)}`}
                   items={[
-                    { title: "Add permission", icon: Plus, run: () => addPermission(view, role) },
+                    {
+                      title: "Add permission",
+                      icon: Plus,
+                      run: () => addPermission(view, role.name),
+                    },
                     {
                       title: "Delete",
                       icon: Trash2,
                       isDanger: true,
-                      run: () => deleteRole(view, role),
+                      run: () => deleteRole(view, role.name),
                     },
                   ]}
                 />

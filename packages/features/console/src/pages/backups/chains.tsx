@@ -1,16 +1,15 @@
 /** Shows the restorable ranges and full snapshots in this member's backup destination. */
 
-import { Archive, Copy } from "lucide";
+import { Archive, RotateCcw } from "lucide";
 import { formatBytes, formatCount, formatNumber } from "../../text/format.ts";
-import { shellWord } from "../../text/shell.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Notice } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-import { copyText } from "../../ui/transfer.ts";
-import type { Chain, Point } from "./types.ts";
+import { type RestorePoint, restoreCommand } from "./restore-command.tsx";
+import type { Chain, Listing, Point } from "./types.ts";
 
 const times = new Intl.DateTimeFormat(undefined, {
   dateStyle: "medium",
@@ -26,21 +25,21 @@ function Time({ point: { time } }: { point: Pick<Point, "time"> }) {
   );
 }
 
-function CopyCommand({ url, chain, point }: { url: string; chain: Chain; point: Point }) {
-  const command = `kvorum backup restore --from ${shellWord(url)} --chain ${shellWord(chain.name)} --index ${point.index}`;
+function RestoreButton(props: RestorePoint) {
   return (
     <Button
       isSmall
-      icon={Copy}
-      label={`Copy restore command for revision ${point.revision}`}
-      onClick={() => copyText(command, "command")}
+      icon={RotateCcw}
+      label={`Restore command for revision ${props.point.revision}`}
+      onClick={() => restoreCommand.open(props)}
     >
-      <span class="wide-only">Copy restore command</span>
+      <span class="wide-only">Restore command</span>
     </Button>
   );
 }
 
-export function Chains({ destination, chains }: { destination: string; chains: readonly Chain[] }) {
+export function Chains({ isFailing, ...listing }: Listing & { isFailing: boolean }) {
+  const { chains } = listing;
   const newestFirst = (a: Point, b: Point) => b.time.localeCompare(a.time);
   const ranges = chains.flatMap((chain) => chain.ranges.map((range) => ({ chain, ...range })));
   const fulls = chains.flatMap((chain) => chain.fulls.map((full) => ({ chain, ...full })));
@@ -97,13 +96,19 @@ export function Chains({ destination, chains }: { destination: string; chains: r
             {
               header: "Restore",
               isActions: true,
-              cell: ({ chain, to }) => <CopyCommand url={destination} chain={chain} point={to} />,
+              cell: ({ chain, to }) => <RestoreButton listing={listing} chain={chain} point={to} />,
             },
           ]}
           empty={
-            <EmptyState icon={Archive} title="The archive is empty">
-              The first full snapshot appears here when it is complete.
-            </EmptyState>
+            isFailing || chains.some(({ problems }) => problems.length > 0) ? (
+              <EmptyState icon={Archive} title="No restorable range was found">
+                The archive may be unreadable or damaged. See the errors above.
+              </EmptyState>
+            ) : (
+              <EmptyState icon={Archive} title="The archive is empty">
+                The first full snapshot appears here when it is complete.
+              </EmptyState>
+            )
           }
         />
       </Card>
@@ -127,7 +132,7 @@ export function Chains({ destination, chains }: { destination: string; chains: r
               {
                 header: "Restore",
                 isActions: true,
-                cell: (full) => <CopyCommand url={destination} chain={full.chain} point={full} />,
+                cell: (full) => <RestoreButton listing={listing} chain={full.chain} point={full} />,
               },
             ]}
           />

@@ -17,6 +17,15 @@ export const isDamaged = ({ errors }: Status): boolean => "damage" in errors;
 export const isFailing = ({ healthy, errors }: Status): boolean =>
   !healthy || Object.keys(errors).length > 0;
 
+/** Returns why a member is failing. A stall is reported only if no error explains it. */
+export function failuresOf({ backup }: Member): [operation: string, message: string][] {
+  if (backup === null) return [];
+  const errors = Object.entries(backup.errors);
+  if (backup.healthy || "segment" in backup.errors || "full" in backup.errors) return errors;
+  // A member of an earlier release reports no reason.
+  return [["stall", backup.stall ?? "the destination or the leader does not respond"], ...errors];
+}
+
 /** Returns the status of the writer that is furthest ahead. */
 export function leadingWriter(members: readonly Member[]): Status | undefined {
   const writers = members.flatMap(({ backup }) => (backup?.role === "writer" ? [backup] : []));

@@ -24,10 +24,24 @@ export interface Chain {
   readonly holes: readonly string[];
 }
 
+export interface Listing {
+  readonly destination: string;
+  readonly chains: readonly Chain[];
+  readonly restore: {
+    /** The flags that reach the destination. */
+    readonly flags: readonly string[];
+    /** Whether new backups are encrypted. */
+    readonly encrypted: boolean;
+    /** Empty if the member has no private key. */
+    readonly identityFile: string;
+  };
+}
+
 export interface Status {
   readonly destination: string;
   readonly role: "writer" | "standby";
   readonly healthy: boolean;
+  readonly stall?: string;
   readonly lagSeconds: number;
   readonly chain: string | null;
   readonly archived: Point | null;

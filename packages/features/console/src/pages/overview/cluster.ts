@@ -59,6 +59,13 @@ export function namesOf({ members }: Cluster, alarms: readonly Alarm[]): string 
 /** Converts a hexadecimal ID to the decimal format that the gateway's JSON uses. */
 export const decimalId = (id: string): string => BigInt(`0x${id}`).toString();
 
+export function isPeerUrl(url: string): boolean {
+  const [, scheme, port] = /^(https?|unixs?):\/\/[^\s/]+:(\d+)$/.exec(url) ?? [];
+  if (scheme === undefined) return false;
+  // The host and port of a Unix socket are only a file name.
+  return scheme.startsWith("unix") || (Number(port) >= 1 && Number(port) <= 65_535);
+}
+
 export const quorumOf = (voterCount: number): number => Math.floor(voterCount / 2) + 1;
 
 export const isStalled = ({ status }: Member): boolean => status?.isDiskStalled === true;

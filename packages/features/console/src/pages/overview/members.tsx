@@ -18,7 +18,8 @@ import {
   nameOf,
   quotaShare,
 } from "./cluster.ts";
-import { type ClusterView, defragment } from "./maintenance.tsx";
+import type { ClusterView } from "./cluster-dialog.ts";
+import { defragment } from "./maintenance.tsx";
 import { changePeerUrls, makeLeader, promote, remove } from "./membership.tsx";
 
 /** A lag below this value is noise, because the members are not queried at the same instant. */

@@ -4,10 +4,17 @@ import { Copy } from "lucide";
 import { useState } from "preact/hooks";
 import { rpc } from "../../api/client.ts";
 import { isProblem } from "../../api/problem.ts";
+import type { Attempt } from "../../api/timeout.ts";
 import { formatCount } from "../../text/format.ts";
 import { shellWord } from "../../text/shell.ts";
 import { Button } from "../../ui/button.tsx";
-import { ConfirmDialog, Dialog, FormDialog, openDialog, useClose } from "../../ui/dialog.tsx";
+import {
+  ConfirmDialog,
+  Dialog,
+  defineDialog,
+  FormDialog,
+  useClose,
+} from "../../ui/dialogs/index.ts";
 import { Checkbox, TextField } from "../../ui/fields.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { Notice } from "../../ui/states.tsx";
@@ -17,26 +24,34 @@ import {
   decimalId,
   explainRejectedRemoval,
   failureTolerance,
+  isHealthy,
+  isPeerUrl,
   type Member,
   nameOf,
   quorumOf,
 } from "./cluster.ts";
-import { openClusterDialog, openMemberDialog, readCluster } from "./cluster-dialog.ts";
-import { type ClusterView, callMember } from "./maintenance.tsx";
+import {
+  type ClusterView,
+  defineClusterDialog,
+  defineMemberDialog,
+  membershipOf,
+  readCluster,
+} from "./cluster-dialog.ts";
+import { callMember } from "./maintenance.tsx";
 
 interface AddedMember {
   readonly member: { readonly ID: string };
   readonly members: readonly { ID: string; name?: string; peerURLs: readonly string[] }[];
 }
 
-const PEER_URL = /^(https?|unixs?):\/\/[^\s/]+:\d+$/;
 const PEER_URLS_HINT = "Separate several URLs with commas.";
 
 const splitUrls = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean);
 
 function urlsError(text: string): string | null {
-  const isValid = splitUrls(text).every((url) => PEER_URL.test(url));
-  return isValid ? null : "Use a scheme, a host and a port, such as https://10.0.0.4:2380.";
+  return splitUrls(text).every(isPeerUrl)
+    ? null
+    : "Use a scheme, a host and a port from 1 to 65535, such as https://10.0.0.4:2380.";
 }
 
 function Name({ member }: { member: Member }) {
@@ -63,8 +78,23 @@ function QuorumAfter({ members }: { members: readonly Member[] }) {
   );
 }
 
-export function addMember({ reload }: ClusterView): void {
-  openClusterDialog("Add a member", (cluster) => <AddDialog cluster={cluster} reload={reload} />);
+export const addMember = defineClusterDialog({
+  id: "add-member",
+  title: "Add a member",
+  basis: membershipOf,
+  render: (view) => <AddDialog {...view} />,
+});
+
+/** @param members - all members, including the new one under its name. */
+function startFlags(name: string, members: readonly Pick<Member, "name" | "peerUrls">[]): string {
+  const { peerUrls } = members.find((member) => member.name === name)!;
+  const initialCluster = members.flatMap((one) => one.peerUrls.map((url) => `${one.name}=${url}`));
+  return [
+    `--name=${shellWord(name)}`,
+    `--initial-advertise-peer-urls=${shellWord(peerUrls.join(","))}`,
+    `--initial-cluster=${shellWord(initialCluster.join(","))}`,
+    "--initial-cluster-state=existing",
+  ].join(" \\\n");
 }
 
 function AddDialog({ cluster, reload }: ClusterView) {
@@ -77,25 +107,35 @@ function AddDialog({ cluster, reload }: ClusterView) {
     : name !== "" && cluster.members.some((member) => member.name === name)
       ? "Another member has this name."
       : null;
-  const action = async () => {
-    const added = await rpc<AddedMember>("cluster/member/add", { peerURLs, isLearner });
-    const initialCluster = added.members.flatMap((member) => {
-      const known = member.ID === added.member.ID ? name : member.name;
-      return member.peerURLs.map((url) => `${known ?? BigInt(member.ID).toString(16)}=${url}`);
-    });
-    const flags = [
-      `--name=${shellWord(name)}`,
-      `--initial-advertise-peer-urls=${shellWord(peerURLs.join(","))}`,
-      `--initial-cluster=${shellWord(initialCluster.join(","))}`,
-      "--initial-cluster-state=existing",
-    ].join(" \\\n");
+  // Such a member exists if the response to an earlier attempt was lost.
+  const existing = cluster.members.find(
+    (one) => one.name === "" && one.peerUrls.toSorted().join() === peerURLs.toSorted().join(),
+  );
+  const showFlags = async () => {
+    const named = cluster.members.map((one) => ({
+      ...one,
+      name: one === existing ? name : nameOf(one),
+    }));
+    startMember.open({ flags: startFlags(name, named), isLearner: existing!.isLearner });
+  };
+  const add = async ({ signal }: Attempt) => {
+    const added = await rpc<AddedMember>("cluster/member/add", { peerURLs, isLearner }, signal);
+    const named = added.members.map((one) => ({
+      name: one.ID === added.member.ID ? name : (one.name ?? BigInt(one.ID).toString(16)),
+      peerUrls: one.peerURLs,
+    }));
     reload();
-    openDialog(<StartDialog flags={flags} isLearner={isLearner} />);
+    startMember.open({ flags: startFlags(name, named), isLearner });
   };
   const canSubmit = name !== "" && peerURLs.length > 0 && !nameError && !urlsError(urls);
   const unstarted = { ...cluster.members[0]!, isLearner, reachable: false };
   return (
-    <FormDialog title="Add a member" submitLabel="Add member" canSubmit={canSubmit} action={action}>
+    <FormDialog
+      title="Add a member"
+      submitLabel={existing ? "Show its flags" : "Add member"}
+      canSubmit={canSubmit}
+      action={existing ? showFlags : add}
+    >
       <TextField label="Name" value={name} onValue={setName} error={nameError} autofocus />
       <TextField
         label="Peer URLs"
@@ -106,8 +146,10 @@ function AddDialog({ cluster, reload }: ClusterView) {
         hint={PEER_URLS_HINT}
         error={urlsError(urls)}
       />
-      <Checkbox label="Add as a learner" value={isLearner} onValue={setLearner} />
-      {isLearner ? (
+      {!existing && <Checkbox label="Add as a learner" value={isLearner} onValue={setLearner} />}
+      {existing ? (
+        <Notice>A member with these URLs has been added, and has not started yet.</Notice>
+      ) : isLearner ? (
         <p class="muted">
           A learner copies the data but has no vote, so a wrong URL cannot cost the quorum.
         </p>
@@ -118,7 +160,17 @@ function AddDialog({ cluster, reload }: ClusterView) {
   );
 }
 
-function StartDialog({ flags, isLearner }: { flags: string; isLearner: boolean }) {
+interface NewMember {
+  readonly flags: string;
+  readonly isLearner: boolean;
+}
+
+const startMember = defineDialog({
+  id: "start-member",
+  render: (member: NewMember) => <StartDialog {...member} />,
+});
+
+function StartDialog({ flags, isLearner }: NewMember) {
   const close = useClose();
   const footer = (
     <>
@@ -131,7 +183,7 @@ function StartDialog({ flags, isLearner }: { flags: string; isLearner: boolean }
     </>
   );
   return (
-    <Dialog title="Start the new member" isWide footer={footer} onClose={close}>
+    <Dialog title="Start the new member" isWide footer={footer}>
       <p>
         Start <code>etcd</code> with an empty data directory, its listener and TLS flags, and these
         flags. If it has a configuration file, set them as keys in that file, without the dashes.
@@ -144,17 +196,20 @@ function StartDialog({ flags, isLearner }: { flags: string; isLearner: boolean }
   );
 }
 
-export function changePeerUrls({ reload }: ClusterView, listed: Member): void {
-  openMemberDialog("Change peer URLs", listed, (_cluster, member) => (
-    <PeerUrlsDialog member={member} reload={reload} />
-  ));
-}
+export const changePeerUrls = defineMemberDialog({
+  id: "change-peer-urls",
+  title: "Change peer URLs",
+  render: ({ reload }, member) => <PeerUrlsDialog member={member} reload={reload} />,
+});
 
 function PeerUrlsDialog({ member, reload }: { member: Member; reload(): void }) {
-  const [urls, setUrls] = useState(member.peerUrls.join(", "));
+  // The field follows the member until the user edits it.
+  const [edited, setUrls] = useState<string | null>(null);
+  const urls = edited ?? member.peerUrls.join(", ");
   const peerURLs = splitUrls(urls);
-  const action = async () => {
-    await rpc("cluster/member/update", { ID: decimalId(member.id), peerURLs });
+  const removed = member.peerUrls.filter((url) => !peerURLs.includes(url));
+  const action = async ({ signal }: Attempt) => {
+    await rpc("cluster/member/update", { ID: decimalId(member.id), peerURLs }, signal);
     toast(`Changed the peer URLs of ${nameOf(member)}`);
     reload();
   };
@@ -177,22 +232,28 @@ function PeerUrlsDialog({ member, reload }: { member: Member; reload(): void }) 
         hint={PEER_URLS_HINT}
         error={urlsError(urls)}
       />
+      {removed.length > 0 && (
+        <Notice tone="warning">
+          <SafeText text={`This removes ${removed.join(", ")}.`} />
+        </Notice>
+      )}
     </FormDialog>
   );
 }
 
-export function promote({ reload }: ClusterView, listed: Member): void {
-  const title = "Promote learner";
-  openMemberDialog(title, listed, ({ members }, member) => {
+export const promote = defineMemberDialog({
+  id: "promote",
+  title: "Promote learner",
+  render({ cluster: { members }, reload }, member) {
     if (!member.isLearner) return `${nameOf(member)} is already a voter.`;
     const after = members.map((one) => (one === member ? { ...one, isLearner: false } : one));
-    const action = async () => {
-      await rpc("cluster/member/promote", { ID: decimalId(member.id) });
+    const action = async ({ signal }: Attempt) => {
+      await rpc("cluster/member/promote", { ID: decimalId(member.id) }, signal);
       toast(`Promoted ${nameOf(member)}`);
       reload();
     };
     return (
-      <FormDialog title={title} submitLabel="Promote" action={action}>
+      <FormDialog title="Promote learner" submitLabel="Promote" action={action}>
         <p>
           <Name member={member} /> becomes a voter. This fails unless it has caught up with the
           leader.
@@ -200,24 +261,36 @@ export function promote({ reload }: ClusterView, listed: Member): void {
         <QuorumAfter members={after} />
       </FormDialog>
     );
-  });
-}
+  },
+});
 
-async function removeMember(member: Member): Promise<void> {
+async function removeMember(member: Member, signal: AbortSignal): Promise<void> {
   try {
-    await rpc("cluster/member/remove", { ID: decimalId(member.id) });
+    await rpc("cluster/member/remove", { ID: decimalId(member.id) }, signal);
   } catch (cause) {
     if (!isProblem(cause, "Unhealthy", "NotEnoughStarted")) throw cause;
-    const reason = explainRejectedRemoval((await readCluster()).members, member.id);
+    const reason = explainRejectedRemoval((await readCluster(signal)).members, member.id);
     throw new Error(`${nameOf(member)} was not removed. ${reason}`, { cause });
   }
 }
 
-export function remove({ reload }: ClusterView, listed: Member): void {
-  const title = "Remove member";
-  openMemberDialog(title, listed, (cluster, member) => {
-    const body = (
-      <>
+export const remove = defineMemberDialog({
+  id: "remove-member",
+  title: "Remove member",
+  render({ cluster, reload }, member) {
+    const action = async ({ signal }: Attempt) => {
+      await removeMember(member, signal);
+      toast(`Removed ${nameOf(member)}`);
+      reload();
+    };
+    return (
+      <ConfirmDialog
+        title="Remove member"
+        submitLabel="Remove member"
+        isDanger
+        word={/^[!-~]+$/.test(member.name) ? member.name : member.id}
+        action={action}
+      >
         <p>
           <Name member={member} /> stops, and can join again only with an empty data directory.
           {member.id === cluster.leader && " It is the leader, so there will be an election."}
@@ -227,43 +300,31 @@ export function remove({ reload }: ClusterView, listed: Member): void {
         {!member.isLearner && (
           <QuorumAfter members={cluster.members.filter((one) => one !== member)} />
         )}
-      </>
+      </ConfirmDialog>
     );
-    const action = async () => {
-      await removeMember(member);
-      toast(`Removed ${nameOf(member)}`);
-      reload();
-    };
-    return (
-      <ConfirmDialog
-        title={title}
-        confirmLabel={title}
-        isDanger
-        typeToConfirm={/^[!-~]+$/.test(member.name) ? member.name : member.id}
-        body={body}
-        action={action}
-      />
-    );
-  });
-}
+  },
+});
 
-export function makeLeader({ reload }: ClusterView, listed: Member): void {
-  const title = "Transfer leadership";
-  openMemberDialog(title, listed, ({ leader }, member) => {
+export const makeLeader = defineMemberDialog({
+  id: "make-leader",
+  title: "Transfer leadership",
+  render({ cluster: { leader }, reload }, member) {
     if (leader === null) return "The cluster has no leader.";
     if (leader === member.id) return `${nameOf(member)} is already the leader.`;
-    const action = async () => {
-      await callMember(leader, "transfer-leadership", { targetID: decimalId(member.id) });
+    if (!isHealthy(member))
+      return `${nameOf(member)} cannot lead, because ${member.reachable ? "its disk has stalled" : "it is unreachable"}.`;
+    const action = async ({ signal }: Attempt) => {
+      await callMember(leader, "transfer-leadership", { targetID: decimalId(member.id) }, signal);
       toast(`${nameOf(member)} is now the leader`);
       reload();
     };
     return (
-      <FormDialog title={title} submitLabel="Transfer" action={action}>
+      <FormDialog title="Transfer leadership" submitLabel="Transfer" action={action}>
         <p>
           <Name member={member} /> becomes the leader. Requests that are in progress may fail and
           need a retry.
         </p>
       </FormDialog>
     );
-  });
-}
+  },
+});

@@ -23,10 +23,10 @@ import {
   nameOf,
   quorumOf,
 } from "./cluster.ts";
-import { CLUSTER_REFRESH_MS, readCluster } from "./cluster-dialog.ts";
+import { CLUSTER_REFRESH_MS, type ClusterView, readCluster } from "./cluster-dialog.ts";
 import { Findings } from "./findings.tsx";
 import { HistoryCharts } from "./history-charts.tsx";
-import { type ClusterView, compact, defragment, downloadSnapshot } from "./maintenance.tsx";
+import { compact, defragment, downloadSnapshot } from "./maintenance.tsx";
 import { Members } from "./members.tsx";
 import { addMember } from "./membership.tsx";
 import { addSample, type Sample, type Stats } from "./samples.ts";

@@ -6,7 +6,8 @@ import { Button } from "../../ui/button.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { Notice } from "../../ui/states.tsx";
 import { failureTolerance, NEARLY_FULL, nameOf, namesOf, quotaShare } from "./cluster.ts";
-import { type ClusterView, compact, defragment, disarm } from "./maintenance.tsx";
+import type { ClusterView } from "./cluster-dialog.ts";
+import { compact, defragment, disarm } from "./maintenance.tsx";
 
 export function Warnings(view: ClusterView) {
   const { alarms, members } = view.cluster;

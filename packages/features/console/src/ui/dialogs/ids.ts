@@ -3,10 +3,17 @@
 // biome-ignore format: one line per group
 export const DIALOG_IDS = [
   // Overview
+  "compact", "defragment", "download-snapshot", "disarm",
+  "add-member", "start-member", "change-peer-urls", "promote", "remove-member", "make-leader",
   // Access
+  "enable-auth", "disable-auth", "add-user", "edit-roles", "change-password", "delete-user",
+  "add-role", "delete-role", "add-permission", "revoke-permission",
   // Leases
-  "grant-lease",
+  "lease", "grant-lease", "revoke-lease", "evict", "create-key", "change-lease",
   // Services
+  "instance", "drain", "deregister",
+  // Backups
+  "back-up-now", "restore-command",
 
   // Keys and changes
 ] as const;

@@ -10,6 +10,7 @@ import {
   RotateCcw,
   ShieldCheck,
   TextCursorInput,
+  Timer,
   Trash2,
 } from "lucide";
 import { canWrite, canWriteAny, me } from "../../../api/session.ts";
@@ -26,6 +27,7 @@ import { Tabs } from "../../../ui/tabs.tsx";
 import { download } from "../../../ui/transfer.ts";
 import { viewedRevision } from "../data/location.ts";
 import { type FullEntry, readKey, sizeOf, useLiveResource } from "../data/store.ts";
+import { changeLease } from "../edit/change-lease.tsx";
 import { copyKeys } from "../edit/copy-keys.tsx";
 import { createKey } from "../edit/create-key.tsx";
 import { deleteKey } from "../edit/delete-keys.tsx";
@@ -78,6 +80,7 @@ export function KeyDetail({ name: key }: { name: string }) {
         icon: ShieldCheck,
         run: () => navigate(href("access", { tab: "check", key })),
       },
+    canEdit && { title: "Change lease", icon: Timer, run: () => changeLease(key) },
     canEdit && { title: "Rename key", icon: TextCursorInput, run: copy(true) },
     canEdit && { title: "Delete key", icon: Trash2, isDanger: true, run: () => deleteKey(key) },
   ];

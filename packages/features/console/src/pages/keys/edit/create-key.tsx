@@ -2,37 +2,45 @@ import { toBytes } from "@kvorum/key-formats/bytes";
 import { useState } from "preact/hooks";
 import { call } from "../../../api/client.ts";
 import { isProblem } from "../../../api/problem.ts";
+import type { Attempt } from "../../../api/timeout.ts";
 import { navigate } from "../../../navigation/router.ts";
-import { FormDialog, openDialog } from "../../../ui/dialog.tsx";
-import { TextField } from "../../../ui/fields.tsx";
+import { defineDialog, FormDialog, useDialogState } from "../../../ui/dialogs/index.ts";
 import { toast } from "../../../ui/toast.tsx";
 import { keysHref } from "../data/location.ts";
-import { noteWrite } from "../data/store.ts";
+import { list, noteWrite } from "../data/store.ts";
 import { type Input, ValueInput, valueOfInput } from "../value/value-input.tsx";
 import { KeyField } from "./key-field.tsx";
+import { useLeaseChoice } from "./lease-choice.tsx";
 
-export function createKey(initialKey: string): void {
-  openDialog(<CreateDialog initialKey={initialKey} />);
+export const createKey = defineDialog({
+  id: "create-key",
+  render: (initialKey: string) => <CreateDialog initialKey={initialKey} />,
+}).open;
+
+/** A key that the user may write but not read is reported as missing. */
+async function exists(key: string, signal: AbortSignal): Promise<boolean> {
+  const { entries } = await list({ from: key || "\0", to: `${key}\0\0`, values: false }, signal);
+  return entries.some((entry) => entry.key === key);
 }
 
 function CreateDialog(props: { initialKey: string }) {
   const [key, setKey] = useState(props.initialKey);
-  const [ttl, setTtl] = useState("");
   const [input, setInput] = useState<Input>({ format: "text", text: "" });
-  const [takenKey, setTakenKey] = useState<string | null>(null);
+  const isTaken = useDialogState((signal) => exists(key, signal), [key]).data === true;
+  const lease = useLeaseChoice("none");
   const value = valueOfInput(input);
-  const create = async () => {
+  const create = async ({ signal }: Attempt) => {
     try {
       const { revision } = await call<{ revision: number }>("PUT", "keys", {
-        query: { key, ttl: ttl.trim() || undefined },
+        query: { key, ...lease.query },
+        signal,
         headers: { "If-None-Match": "*" },
         body: toBytes(value!),
       });
       noteWrite(revision);
     } catch (error) {
       if (!isProblem(error, "PreconditionFailed")) throw error;
-      setTakenKey(key);
-      throw new Error("Nothing was written, because the key already exists.", { cause: error });
+      throw new Error("Nothing was changed, because the key already exists.", { cause: error });
     }
     toast(`Created ${key}`);
     navigate(keysHref({ key }));
@@ -42,23 +50,16 @@ function CreateDialog(props: { initialKey: string }) {
       title="New key"
       isWide
       submitLabel="Create"
-      canSubmit={key !== "" && value !== null}
+      canSubmit={key !== "" && !isTaken && value !== null && lease.isValid}
       action={create}
     >
-      <div class="create-fields">
-        <KeyField
-          label="Key"
-          value={key}
-          onValue={setKey}
-          error={key === takenKey ? "Choose another name." : null}
-        />
-        <TextField
-          label="Time to live"
-          placeholder="None, or 30s, 5m, 1h"
-          value={ttl}
-          onValue={setTtl}
-        />
-      </div>
+      <KeyField
+        label="Key"
+        value={key}
+        onValue={setKey}
+        error={isTaken ? "This key already exists. Choose another name." : null}
+      />
+      {lease.fields}
       <div class="stack create-value">
         <ValueInput input={input} onInput={setInput} />
       </div>

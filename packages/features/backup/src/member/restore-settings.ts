@@ -1,0 +1,23 @@
+/** What `kvorum backup restore` needs, besides the URL, to read this member's archive. */
+
+import { configuredRegion, endpointOrigin } from "@kvorum/archive/settings";
+import type { BackupSettings } from "../writer/protocol.ts";
+
+/** The credentials command is omitted, because its text may contain a secret. */
+export function restoreSettingsOf(
+  { location, s3, recipients, identityFile }: BackupSettings,
+  environment: NodeJS.ProcessEnv,
+) {
+  const values = {
+    endpoint: endpointOrigin(s3, environment),
+    region: configuredRegion(s3, environment),
+    "path-style": s3.isPathStyle ? "true" : "",
+    "ca-file": s3.caFile,
+    "credentials-file": s3.credentialsFile,
+    "credentials-source": s3.credentialsSource,
+  };
+  const flags = Object.entries(location.kind === "s3" ? values : {})
+    .filter(([, value]) => value !== "")
+    .map(([name, value]) => `--backup-s3-${name}=${value}`);
+  return { flags, encrypted: recipients.length > 0, identityFile };
+}

@@ -1,0 +1,81 @@
+/** Shows the command that restores one point of the archive. */
+
+import { Copy } from "lucide";
+import { useState } from "preact/hooks";
+import { formatNumber } from "../../text/format.ts";
+import { shellWord } from "../../text/shell.ts";
+import { Button } from "../../ui/button.tsx";
+import { Dialog, defineDialog } from "../../ui/dialogs/index.ts";
+import { TextField } from "../../ui/fields.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { copyText } from "../../ui/transfer.ts";
+import type { Chain, Listing, Point } from "./types.ts";
+
+export interface RestorePoint {
+  readonly listing: Listing;
+  readonly chain: Chain;
+  readonly point: Point;
+}
+
+const DEFAULT_DATA_DIR = "restored.etcd";
+
+export const restoreCommand = defineDialog({
+  id: "restore-command",
+  render: (point: RestorePoint) => <CommandDialog {...point} />,
+});
+
+function CommandDialog({ listing: { destination, restore }, chain, point }: RestorePoint) {
+  const [dataDir, setDataDir] = useState(DEFAULT_DATA_DIR);
+  const [identityFile, setIdentityFile] = useState(restore.identityFile);
+  const isEncrypted = restore.encrypted || chain.fulls.some(({ encrypted }) => encrypted);
+  const flags = [
+    `--from=${destination}`,
+    ...restore.flags,
+    ...(isEncrypted ? [`--backup-age-identity-file=${identityFile || "IDENTITY_FILE"}`] : []),
+    `--chain=${chain.name}`,
+    `--index=${point.index}`,
+    `--data-dir=${dataDir || DEFAULT_DATA_DIR}`,
+  ];
+  const command = ["kvorum backup restore", ...flags.map(shellWord)].join(" \\\n  ");
+  const lacksCredentials =
+    destination.startsWith("s3:") && !flags.some((flag) => flag.startsWith("--backup-s3-cred"));
+  const footer = (
+    <Button variant="primary" icon={Copy} onClick={() => copyText(command, "command")}>
+      Copy command
+    </Button>
+  );
+  return (
+    <Dialog title={`Restore revision ${formatNumber(point.revision)}`} isWide footer={footer}>
+      <p>
+        The command creates the data directory of a new one-member cluster, on the host where you
+        run it. It does not change this cluster. To replace a member's data instead, stop the
+        member, and use <code>--config-file</code> and <code>--replace</code> in place of{" "}
+        <code>--data-dir</code>.
+      </p>
+      <TextField label="Data directory" isMono value={dataDir} onValue={setDataDir} />
+      {isEncrypted && (
+        <TextField
+          label="Age identity file"
+          isMono
+          placeholder="IDENTITY_FILE"
+          value={identityFile}
+          onValue={setIdentityFile}
+          hint="The archive is encrypted, so the command needs the file with the private key."
+        />
+      )}
+      <pre>
+        <SafeText text={command} isMultiline maxLength={100_000} />
+      </pre>
+      <p class="muted">
+        The other paths are those on this member's host.
+        {lacksCredentials && (
+          <>
+            {" "}
+            Provide the S3 credentials in the <code>AWS_*</code> variables, or add{" "}
+            <code>--backup-s3-credentials-command</code>.
+          </>
+        )}
+      </p>
+    </Dialog>
+  );
+}
