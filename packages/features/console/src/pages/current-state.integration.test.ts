@@ -1,11 +1,14 @@
 /** Another client changes the state after a page or a dialog has read it. The tests share a cluster. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { after, describe, test } from "node:test";
 import { TemporaryDirectory } from "@kvorum/testkit";
-import type { Page } from "playwright-core";
+import type { Page, Route } from "playwright-core";
 import type { Entry, RangePage } from "../api/types.ts";
-import { assertAccessible, skipWithoutBrowser } from "../testing/browser.ts";
+import { assertAccessible, signIn, skipWithoutBrowser } from "../testing/browser.ts";
 import { ConsoleCluster } from "../testing/console-cluster.ts";
 import type { Cluster } from "./overview/cluster.ts";
 
@@ -31,6 +34,7 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     `--backup-url=${archive.path}`,
     "--backup-segment-interval=500ms",
     "--backup-verify-interval=0",
+    "--enable-catalog",
   ]);
   after(() => archive.remove());
   const rpc = <Result>(method: string, body: object) =>
@@ -40,33 +44,81 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     fixture.api<Entry>("PUT", `keys?key=${key}${lease ? `&lease=${lease}` : ""}`, value);
   const read = (key: string) => fixture.api<Entry>("GET", `keys/${key}?format=json`);
 
-  test("Compact keeps a short history by default, and alarms are read again", async (t) => {
+  test("Compact opens without an error for a short history, and keeps it by default", async (t) => {
     const { revision } = await put("history", "1");
     const page = await fixture.open(t, "overview");
     await button(page, "Compact").click();
     await says(page, "Enter a number from 0");
     assert.ok(await submitButton(page, "Compact").isDisabled());
+    assert.equal(await dialog(page).locator("[aria-invalid=true], [role=alert]").count(), 0);
     await page.getByLabel("Past revisions to keep").fill("0");
     await put("history", "2");
     await says(page, `The history will start at revision ${revision + 1}.`);
-    await page.route("**/api/v1/cluster", (route) => route.fulfill({ status: 500 }));
-    await says(page, "this may be out of date");
-    await page.unrouteAll();
-    await close(page);
+    await close(page, "Compact");
+    assert.equal((await fixture.api<Cluster>("GET", "cluster")).compactedAt, revision + 1);
+  });
 
-    const alarm = (action: string, index: number) =>
-      rpc("maintenance/alarm", {
-        action,
-        alarm: "NOSPACE",
-        memberID: `${fixture.cluster.members[index]!.id}`,
-      });
-    await alarm("ACTIVATE", 0);
-    await button(page, "Disarm").click();
-    await says(page, "The alarm names m1.");
-    await alarm("ACTIVATE", 1);
-    await says(page, /The alarm names m\d, m\d\./);
-    await close(page, "Disarm");
-    assert.deepEqual((await fixture.api<Cluster>("GET", "cluster")).alarms, []);
+  test("a cut snapshot download is explained, and saves no file", async (t) => {
+    const whole = Buffer.from(await (await fixture.fetch("GET", "snapshot")).arrayBuffer());
+    const part = whole.subarray(0, 4096);
+    const server = createServer((_request, response) =>
+      response.write(part, () => response.socket!.end()),
+    );
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    t.after(() => void server.close());
+    const page = await fixture.open(t, "overview");
+    let downloads = 0;
+    page.on("download", () => downloads++);
+    for (const cut of [
+      (route: Route) =>
+        route.continue({ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` }),
+      // A proxy may hide the cut.
+      (route: Route) => route.fulfill({ body: part }),
+    ]) {
+      await page.route("**/api/v1/snapshot", cut, { times: 1 });
+      await button(page, "Snapshot").click();
+      await submitButton(page, "Download").click();
+      await says(page, /The download was interrupted after .*, so no file was saved/);
+      await close(page);
+    }
+    assert.equal(downloads, 0);
+  });
+
+  test("a lease's ID is copied, and a new and an existing key are attached to it", async (t) => {
+    const page = await fixture.open(t, "leases");
+    await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+    await button(page, "Grant lease").click();
+    await page.getByLabel("Time to live").fill("1h30m");
+    await submitButton(page, "Grant").click();
+    await button(page, "Copy ID").click();
+    await page.getByText("Copied the lease ID").waitFor();
+    const lease = await page.evaluate(() => navigator.clipboard.readText());
+    assert.equal(
+      (await fixture.api<{ grantedTtl: number }>("GET", `leases/${lease}`)).grantedTtl,
+      5400,
+    );
+
+    await page.goto(fixture.url("keys?key=leased/new"));
+    await button(page, "Create it").click();
+    await page.getByLabel("Lease", { exact: true }).selectOption("existing");
+    await page.getByLabel("Lease ID").fill("abc");
+    await says(page, "No lease has this ID.");
+    await page.getByLabel("Lease ID").fill(lease);
+    await close(page, "Create");
+    assert.equal((await read("leased/new")).lease, lease);
+
+    await put("leased/old", "value");
+    await page.goto(fixture.url("keys?key=leased/old"));
+    for (const expected of [lease, null]) {
+      await button(page, "Key actions").click();
+      await page.getByRole("menuitem", { name: "Change lease" }).click();
+      if (expected) await page.getByLabel("Lease ID").fill(expected);
+      else await dialog(page).getByLabel("Lease", { exact: true }).selectOption("none");
+      await assertAccessible(page);
+      await close(page, "Change lease");
+      const entry = await read("leased/old");
+      assert.deepEqual([entry.value, entry.lease], ["value", expected]);
+    }
   });
 
   test("a lock shows its holder's TTL, and is not changed after its queue has moved", async (t) => {
@@ -84,17 +136,23 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     const act = (lease: string) =>
       page.getByRole("row", { name: lease }).getByRole("button").click();
     await act(second.lease);
-    await fixture.api("DELETE", `keys?key=${first.key}`);
+    await says(page, "It can keep waiting");
+    // The queue moves between the dialog's check and its write.
+    const beforeWrite = (change: () => Promise<unknown>) =>
+      page.route("**/api/v1/txn", (route) => change().then(() => route.continue()), { times: 1 });
+    await beforeWrite(() => fixture.api("DELETE", `keys?key=${first.key}`));
     await submitButton(page, "Remove from queue").click();
     await says(page, "the queue has moved");
+    await says(page, "It now holds the lock.");
     await close(page);
     assert.equal(await queued(), 2);
 
     await page.getByText("1 waiter", { exact: true }).waitFor();
     await act(second.lease);
     // The client unlocks, and locks again with the same key.
-    await fixture.api("DELETE", `keys?key=${second.key}`);
-    await join(second.lease);
+    await beforeWrite(() =>
+      fixture.api("DELETE", `keys?key=${second.key}`).then(() => join(second.lease)),
+    );
     await submitButton(page, "Release lock").click();
     await says(page, "the queue has moved");
     await close(page);
@@ -132,7 +190,7 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     await put("attached-later", "", lease);
     await says(page, "attached-later");
     await fixture.api("DELETE", `leases/${lease}`);
-    await says(page, "This lease no longer exists");
+    await says(page, "This lease does not exist");
     await assertAccessible(page);
   });
 
@@ -193,7 +251,9 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     await choose(page, "team", "Add permission");
     await page.getByLabel("Prefix", { exact: true }).fill("k");
     await says(page, "The role keeps its current access");
-    await close(page);
+    await submitButton(page, "Cancel").click();
+    await assertAccessible(page);
+    await close(page, "Discard");
     await button(page, "Enable authentication").click();
     await says(page, "This sets the password of the user");
     await close(page);
@@ -204,15 +264,71 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     assert.ok(await box("team").isChecked());
     await box("team").uncheck();
     await rpc("auth/user/grant", { user: "ann", role: "root" });
-    await submitButton(page, "Save roles").click();
-    await says(page, "the user's roles have changed");
-    assert.ok(await box("root").isChecked());
+    await box("root").and(page.locator(":checked")).waitFor();
+    assert.ok(!(await box("team").isChecked()));
     await box("root").uncheck();
     await close(page, "Save roles");
     assert.deepEqual(
       (await rpc<{ roles?: string[] }>("auth/user/get", { name: "ann" })).roles ?? [],
       [],
     );
+  });
+
+  test("Add user reports a partial result, and cannot be retried with another password", async (t) => {
+    await rpc("auth/role/add", { name: "doomed" });
+    const page = await fixture.open(t, "access");
+    await button(page, "Add user").click();
+    await page.getByLabel("Name").fill("bob");
+    for (const label of ["Password", "Repeat the password"])
+      await page.getByLabel(label, { exact: true }).fill("pw");
+    await page.getByLabel("doomed").check();
+    await page.route("**/auth/user/add", async (route) => {
+      await rpc("auth/role/delete", { role: "doomed" });
+      await route.continue();
+    });
+    await submitButton(page, "Add user").click();
+    await says(page, "Added the user, but not all of its roles");
+    await says(page, "This user already exists.");
+    assert.ok(await submitButton(page, "Add user").isDisabled());
+  });
+
+  test("Enable authentication gives root a password, and notices another client", async (t) => {
+    const root = { name: "root", password: "root-password" };
+    const headers = { Authorization: `Basic ${btoa(`${root.name}:${root.password}`)}` };
+    const disable = () =>
+      fetch(`${fixture.member.clientUrl}/api/v1/rpc/auth/disable`, { method: "POST", headers });
+    t.after(disable);
+    await fixture.fetch("POST", "rpc/auth/user/delete", { name: "root" });
+    await rpc("auth/user/add", { name: "root", options: { no_password: true } });
+    const page = await fixture.open(t, "access");
+    await choose(page, "root", "Change password");
+    await says(page, "cannot get a password");
+    await close(page);
+    await button(page, "Enable authentication").click();
+    for (const label of ["Password of root", "Repeat the password"])
+      await page.getByLabel(label).fill(root.password);
+    await submitButton(page, "Enable authentication").click();
+    await page.getByText("root · you").waitFor();
+    assert.ok((await disable()).ok);
+
+    await page.reload();
+    await button(page, "Enable authentication").click();
+    await says(page, "This sets the password");
+    await rpc("auth/enable", {});
+    await signIn(page, root);
+    await says(page, "Authentication is already on.");
+  });
+
+  test("draining a node names the services that it would leave empty", async (t) => {
+    for (const [path, node] of [
+      ["alone/a", "n1"],
+      ["shared/a", "n1"],
+      ["shared/b", "n2"],
+    ])
+      await fixture.api("PUT", `services/${path}`, { address: "10.0.0.1:80", node });
+    const page = await fixture.open(t, "services?tab=nodes");
+    await button(page, "Drain n1").click();
+    await says(page, "Clients will not find alone at all.");
   });
 
   test("the restore command includes the writes since the archive was listed", async (t) => {
@@ -222,14 +338,12 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     const range = page
       .getByRole("table", { name: "Restorable ranges" })
       .getByRole("row", { name: chain });
-    await range.getByText("Copy restore command").waitFor();
+    await range.getByText("Restore command").waitFor();
     assert.match(await range.locator("time").first().innerText(), /:\d\d\D* [A-Z]{3}/);
     // Later listings are withheld, so only the status can show the write.
     await page.route("**/api/v1/backups", () => {});
     const { revision } = await put("newest", "v");
-    await range
-      .getByRole("button", { name: `Copy restore command for revision ${revision}` })
-      .waitFor();
+    await range.getByRole("button", { name: `Restore command for revision ${revision}` }).waitFor();
 
     // A new chain causes a listing long before the periodic one.
     const listing = page.waitForRequest("**/api/v1/backups");
@@ -243,19 +357,23 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
 
   test("the member dialogs follow the cluster, and explain a rejected removal", async (t) => {
     const { cluster, member } = fixture;
-    const [, second, third] = cluster.members;
+    const [, , third] = cluster.members;
     await cluster.moveLeader(member);
     const page = await fixture.open(t, "overview");
-    await choose(page, "m2", "Make leader");
-    await says(page, "becomes the leader");
-    await cluster.moveLeader(second!);
-    await says(page, "m2 is already the leader.");
+    await button(page, "Add member").click();
+    await page.getByLabel("Peer URLs").fill("http://127.0.0.1:99999");
+    await says(page, "a port from 1 to 65535");
+    await page.getByLabel("Peer URLs").fill("");
     await close(page);
+
+    await choose(page, "m3", "Make leader");
+    await says(page, "becomes the leader");
+    await third!.kill();
+    await says(page, "m3 cannot lead, because it is unreachable.");
+    await close(page, "Cancel");
 
     await choose(page, "m2", "Remove");
     await page.getByLabel("Type m2 to confirm").fill("m2");
-    await says(page, "One more failure would stop the cluster.");
-    await third!.kill();
     await says(page, "The cluster will be unavailable");
     await submitButton(page, "Remove member").click();
     await says(page, /m2 was not removed.*m3 is unreachable/);

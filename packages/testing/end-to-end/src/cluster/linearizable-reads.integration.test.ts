@@ -58,7 +58,7 @@ const OTHER_METHODS = {
 const PLAIN_READS = words(`keys/k keys?key=k keys/k?format=json history/k history?key=k
   range range?count=true range?delimiter=/ range?permitted=true range?revision=2 timeline deletions
   deleted-keys?deletedAt=2 leases?details=true locks/k locks?name=k lock-queues v2-keys?key=/
-  services services/web nodes prometheus/targets`);
+  services services/web nodes prometheus/targets auth`);
 /** Watches, LeaseTimeToLive, and routes that report the member's own state. */
 const PLAIN_LOCAL = words(`watch changes leases/1 revisions/1 snapshot cluster doctor stats
   stats/history me openapi.json problems/NoLeader`);

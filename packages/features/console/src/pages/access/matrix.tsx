@@ -19,7 +19,9 @@ const MAX_COLUMNS = 25;
 const idOf = ({ from, to }: Span): string => JSON.stringify([from, to]);
 
 export function Matrix({ directory }: { directory: Directory }) {
-  const [axis, setAxis] = useState<keyof Directory>(directory.users.length > 0 ? "users" : "roles");
+  const [axis, setAxis] = useState<"users" | "roles">(
+    directory.users.length > 0 ? "users" : "roles",
+  );
   const { matches, field } = useNameFilter(`Filter ${axis}`);
   const matching = directory[axis].filter(matches);
   const subjects = matching.slice(0, MAX_COLUMNS);

@@ -31,6 +31,7 @@ describe("the backups page", { skip: skipWithoutBrowser }, () => {
 
     const revision = await fixture.put({ greeting: "hello" });
     await page.getByRole("button", { name: "Back up now" }).click();
+    await page.getByRole("button", { name: "Back up", exact: true }).click();
     await page.getByText(`Archived a full snapshot of revision ${revision}`).waitFor();
     await page
       .getByRole("table", { name: "Restorable ranges" })

@@ -48,6 +48,7 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     const page = await fixture.open(t, "keys");
     await button(page, "Create a key").click();
     await page.getByLabel("Key", { exact: true }).fill("crud/a");
+    await page.getByLabel("Lease", { exact: true }).selectOption("new");
     await page.getByLabel("Time to live").fill("1h");
     await page
       .locator("input[type=file]")

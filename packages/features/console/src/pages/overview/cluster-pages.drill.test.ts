@@ -107,7 +107,8 @@ describe("cluster pages", { skip: skipWithoutBrowser }, () => {
     await submit(page, "Revoke lease");
     assert.equal((await fixture.fetch("GET", `leases/${waiter}`)).status, 404);
     await button(page, "Grant lease").click();
-    await submit(page, "Grant", { "Time to live": "2h" });
+    await submit(page, "Grant", { "Time to live": "1h30m" });
+    await page.getByRole("dialog").getByText("1 h 30 min").first().waitFor();
     const granted = new URL(page.url()).searchParams.get("lease");
     await fixture.api("DELETE", `leases/${granted}`);
     await page.getByText("This lease does not exist").waitFor();

@@ -31,7 +31,7 @@ export interface Opened {
   readonly kind?: "write" | "read" | "view" | "local";
   /**
    * Changes the state as another client would, so that the dialog's write must be rejected. Returns
-   * text that the dialog must then show. Only a `local` dialog may omit this.
+   * text that the dialog must then show. Required for the kinds `write` and `view`.
    */
   change?(): Promise<string | RegExp>;
 }
@@ -43,3 +43,7 @@ export interface Opened {
 export type Scenario = (context: Context) => Promise<Opened>;
 
 export type Scenarios = { readonly [id in DialogId]?: Scenario };
+
+/** Calls a method of the JSON gateway as another client. */
+export const rpc = <Result>({ fixture }: Context, method: string, body: object) =>
+  fixture.api<Result>("POST", `rpc/${method}`, body);

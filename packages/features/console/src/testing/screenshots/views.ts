@@ -68,6 +68,6 @@ export const views: readonly View[] = [
   { name: "instance", path: "services?service=checkout&id=checkout-2" },
   { name: "nodes", path: "services?tab=nodes" },
   // This view is captured last, because its traffic would show up in the other views.
-  { name: "backups", path: "backups", prepare: (page) => click(page, "Back up now").then(() => page.getByText("Archived a full snapshot").waitFor()) },
+  { name: "backups", path: "backups", prepare: (page) => click(page, "Back up now").then(() => click(page, "Back up")).then(() => page.getByText("Archived a full snapshot").waitFor()) },
   { name: "overview", path: "overview", inDocs: "light", prepare: (_page, fixture) => sendTraffic(fixture, 30_000) },
 ];

@@ -75,7 +75,7 @@ const ROUTES: Readonly<Record<Rule, readonly string[]>> = {
     ...http("/api/v1/", "GET timeline", "GET deletions", "GET deleted-keys", "GET revisions/{revision}"),
     ...http("/api/v1/", "GET leases", "GET,POST,DELETE locks", "GET,POST,DELETE locks/{name}"),
     ...http("/api/v1/", "POST rpc/{method}", "GET snapshot", "GET audit", "GET doctor", "GET callers"),
-    ...http("/api/v1/", "GET,POST backups", "GET backups/status", "PUT,DELETE nodes/{node}/drain"),
+    ...http("/api/v1/", "GET auth", "GET,POST backups", "GET backups/status", "PUT,DELETE nodes/{node}/drain"),
     ...http("/api/v1/services/{service}/", "PUT,DELETE {id}", "PUT,DELETE {id}/drain", "POST {id}/beat"),
     ...http("/v1/", "GET,PUT,DELETE kv/{name}", "PUT txn", "PUT catalog/register", "PUT catalog/deregister", "PUT agent/maintenance", "PUT agent/reload", "PUT agent/leave", "PUT agent/force-leave/{name}"),
     ...http("/v1/session/", "PUT create", "PUT renew/{name}", "PUT destroy/{name}"),
