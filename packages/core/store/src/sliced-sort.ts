@@ -26,12 +26,16 @@ export function* slicedSort(
       const middle = Math.min(start + width, length);
       const end = Math.min(start + 2 * width, length);
       // Runs that are already in order, such as runs of equal items, need only one comparison.
-      const isInOrder = width > 2 && middle < end && compare(from[middle - 1]!, from[middle]!) <= 0;
+      if (middle === end || (width > 2 && compare(from[middle - 1]!, from[middle]!) <= 0)) {
+        for (let i = start; i < end; i++) to[i] = from[i]!;
+        if (++steps % sliceSteps === 0 || shouldYield?.() === true) yield;
+        continue;
+      }
       let left = start;
       let right = middle;
       for (let i = start; i < end; i++) {
         const takesLeft =
-          left < middle && (isInOrder || right === end || compare(from[left]!, from[right]!) <= 0);
+          left < middle && (right === end || compare(from[left]!, from[right]!) <= 0);
         to[i] = takesLeft ? from[left++]! : from[right++]!;
         if (++steps % sliceSteps === 0 || shouldYield?.() === true) yield;
       }

@@ -14,6 +14,8 @@ import type { SliceBudget } from "./slice-budget.ts";
 
 /** Tag of RangeResponse.kvs. */
 export const KVS = 0x12;
+/** Minimum number of records for which a bulk copy is worth its setup cost. */
+const BULK_RECORDS = 24;
 
 // Scratch space, valid only until the next call on any instance.
 const reader = new RecordReader();
@@ -29,11 +31,8 @@ export class FoundRevision {
    * it is a view of the old backend.
    */
   source: RecordSource;
-  /**
-   * If set, `write` copies records through `copies`, and the caller must verify their checksums
-   * afterwards.
-   */
-  copies: RecordCopies | null = null;
+  /** Set during `inBulk`. */
+  #copies: RecordCopies | null = null;
   readonly mvcc: MvccStore;
   /** The slice budget, which is charged for every record that is read or written. */
   readonly budget: SliceBudget;
@@ -90,18 +89,48 @@ export class FoundRevision {
   write(isKeysOnly: boolean, tag: number = KVS): void {
     const { writer } = this.mvcc;
     if (!isKeysOnly) {
-      const length = this.copies?.find(this.main, this.sub) ?? -1;
-      if (length < 0) writer.field(tag, this.#record());
-      else {
-        writer.copiedField(tag, length, this.copies!);
-        this.budget.chargeRecord(length);
-      }
+      if (this.#copy(tag) < 0) writer.field(tag, this.#record());
       return;
     }
     if (this.#isNewest) this.#fillFromIndex();
     else this.#fillFromRecord();
     fields.modRevision = this.main;
     writer.record(tag, fields);
+  }
+
+  /**
+   * Calls `read`, which reads up to `count` records and returns its next row. If there are many, the
+   * records are copied to the store's writer and verified together afterwards. This includes those
+   * that are only parsed. `read` must not yield, and must tolerate being repeated.
+   */
+  inBulk(count: number, read: () => number): number {
+    const { backend, writer } = this.mvcc;
+    if (count >= BULK_RECORDS && this.source === backend && backend.copyCommitted !== undefined) {
+      const { position } = writer;
+      const next = backend.copyCommitted((copies) => {
+        this.#copies = copies;
+        try {
+          const row = read();
+          return copies.areRight() ? row : null;
+        } finally {
+          this.#copies = null;
+        }
+      });
+      if (next !== null) return next;
+      // Discard the bulk copy and read the records one by one, so that the error identifies the
+      // corrupt record.
+      writer.reset(position);
+    }
+    return read();
+  }
+
+  /** Copies the record to the writer and returns its length, or -1 if it cannot be read in bulk. */
+  #copy(tag: number): number {
+    const length = this.#copies?.find(this.main, this.sub) ?? -1;
+    if (length < 0) return length;
+    this.mvcc.writer.copiedField(tag, length, this.#copies!);
+    this.budget.chargeRecord(length);
+    return length;
   }
 
   #fillFromIndex(): void {
@@ -138,7 +167,8 @@ export class FoundRevision {
   }
 
   #parse(): RecordReader {
-    reader.read(this.#record());
+    const length = this.#copy(KVS);
+    reader.read(length < 0 ? this.#record() : this.mvcc.writer.tail(length));
     return reader;
   }
 

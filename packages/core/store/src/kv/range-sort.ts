@@ -3,7 +3,7 @@
  * order.
  */
 
-import { compareBytes, equalBytes } from "@kvorum/base";
+import { compareBytes, EMPTY_BYTES, equalBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import { ByteSlab } from "../mvcc/byte-slab.ts";
 import { SORT_CACHE_BYTES, SORT_SLICE_STEPS } from "../read-limits.ts";
@@ -26,16 +26,27 @@ export function* sortSelection(
   if (target !== SortTarget.KEY) {
     const values = target === SortTarget.VALUE ? new SortValues(rows, found) : null;
     const numbers = new Float64Array(rows.length);
-    order = new Uint32Array(rows.length);
-    for (let row = 0; row < rows.length; row++) {
-      order[row] = row;
-      numbers[row] = values?.add(row) ?? sortNumber(rows.load(row, found), target);
-      if (--budget.visits < 0 || budget.isSpent) yield budget.renew();
+    const unsorted = new Uint32Array(rows.length);
+    const addRows = (start: number): number => {
+      let row = start;
+      do {
+        unsorted[row] = row;
+        numbers[row] = values?.add(row) ?? sortNumber(rows.load(row, found), target);
+        budget.visits--;
+      } while (++row < rows.length && !budget.isSpent);
+      return row;
+    };
+    const { writer } = found.mvcc;
+    for (let row = 0; row < rows.length;) {
+      const [start, { position }] = [row, writer];
+      row = found.inBulk(values === null ? 0 : rows.length - start, () => addRows(start));
+      writer.reset(position);
+      if (budget.isSpent) yield budget.renew();
     }
     const sign = isDescending ? -1 : 1;
     const compare = (a: number, b: number): number =>
       sign * (numbers[a]! - numbers[b]! || (values?.compare(a, b) ?? 0));
-    const steps = slicedSort(order, compare, SORT_SLICE_STEPS, () => budget.isSpent);
+    const steps = slicedSort(unsorted, compare, SORT_SLICE_STEPS, () => budget.isSpent);
     let step = steps.next();
     for (; step.done !== true; step = steps.next()) yield budget.renew();
     order = step.value;
@@ -70,7 +81,7 @@ const VIEW_BYTES = 100;
 class SortValues {
   readonly #rows: Selection;
   readonly #found: FoundRevision;
-  #pivot: Uint8Array | null = null;
+  readonly #pivot: Uint8Array;
   /** For each row, the bytes after the prefix that it shares with the pivot. -1 if it equals the pivot. */
   readonly #heads: Float64Array;
   readonly #slab = new ByteSlab();
@@ -80,13 +91,14 @@ class SortValues {
   constructor(rows: Selection, found: FoundRevision) {
     this.#rows = rows;
     this.#found = found;
+    this.#pivot = rows.length === 0 ? EMPTY_BYTES : rows.load(0, found).value.slice();
     this.#heads = new Float64Array(rows.length);
   }
 
   /** Reads the value of the next row. If the results for two rows differ, they are in value order. */
   add(row: number): number {
     const { value } = this.#rows.load(row, this.#found);
-    const pivot = (this.#pivot ??= value.slice());
+    const pivot = this.#pivot;
     if (equalBytes(value, pivot)) {
       this.#heads[row] = -1;
       return 0;

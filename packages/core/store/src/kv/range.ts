@@ -22,8 +22,6 @@ const COUNT = 0x20;
 
 /** The length of a response is estimated from this many records. */
 const SAMPLE_RECORDS = 32;
-/** Minimum number of records for which a bulk copy is worth its setup cost. */
-const BULK_RECORDS = 24;
 
 export class RangeScan {
   readonly plan: RangePlan;
@@ -108,26 +106,8 @@ export class RangeScan {
    * Returns the next row.
    */
   write(start: number): number {
-    const { found } = this;
-    const { backend, writer } = found.mvcc;
-    const isBulk = !this.plan.isKeysOnly && this.finalRows - start >= BULK_RECORDS;
-    if (isBulk && found.source === backend && backend.copyCommitted !== undefined) {
-      const { position } = writer;
-      const next = backend.copyCommitted((copies) => {
-        found.copies = copies;
-        try {
-          const row = this.#writeRows(start);
-          return copies.areRight() ? row : null;
-        } finally {
-          found.copies = null;
-        }
-      });
-      if (next !== null) return next;
-      // Discard the bulk copy and read the records one by one, so that the error identifies the
-      // corrupt record.
-      writer.reset(position);
-    }
-    return this.#writeRows(start);
+    const count = this.plan.isKeysOnly ? 0 : this.finalRows - start;
+    return this.found.inBulk(count, () => this.#writeRows(start));
   }
 
   #writeRows(start: number): number {

@@ -26,6 +26,11 @@ export class ResponseWriter {
     return this.#position;
   }
 
+  /** Returns a view of the last `length` bytes that were written. */
+  tail(length: number): Uint8Array {
+    return this.#bytes.subarray(this.#position - length, this.#position);
+  }
+
   /** Writes a length-delimited field with the one-byte tag `tag`. */
   field(tag: number, content: Uint8Array): void {
     const length = content.length;
