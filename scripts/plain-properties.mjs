@@ -21,7 +21,7 @@ const parser = await import("oxc-parser").catch((error) => {
  * or request headers, or one that the public API returns.
  */
 const HOT_PATH = [
-  "base/src/(caller-queue|read-share|scheduler|sequence-map|work-queue).ts",
+  "base/src/(caller-queue|range-index|read-share|scheduler|sequence-map|work-queue).ts",
   "http2/src/core/(?!hpack-|header-)",
   "http2/src/grpc/(handler-slots|message-frame|response-writer|server-connection).ts",
   "http2/src/shell/(flush-queue|server|socket-link).ts",

@@ -2,12 +2,15 @@
  * An open or in-flight batch of changes, readable before it is committed.
  *
  * Revision records almost always arrive in ascending order, so they are kept in a dedicated list.
- * All other changes, including revisions deleted by compaction, are kept in one map per bucket. The
- * maps are indexed by the latin1 encoding of the key, and a null value means that the key is
- * deleted. For the `key` bucket, the map takes precedence over the list.
+ * All other changes are kept in one map per bucket. The maps are indexed by the latin1 encoding of
+ * the key, and a null value means that the key is deleted. For the `key` bucket, the map takes
+ * precedence over the list.
+ *
+ * A compaction deletes older revisions in ascending order. They are kept in a second list for as long
+ * as the map of bucket `key` is empty, and are moved to the map before any other use of it.
  */
 
-import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";
+import { bytesToLatin1, compareBytes, EMPTY_BYTES, latin1ToBytes } from "@kvorum/base";
 import type { AppliedMarker } from "./backend-port.ts";
 import {
   type BucketName,
@@ -46,6 +49,8 @@ export class Batch {
   firstRevision = Number.POSITIVE_INFINITY;
 
   readonly revisions = new RevisionRecords();
+  /** Deleted revisions, all below `firstRevision`. Their values are empty. */
+  #deleted = new RevisionRecords();
   readonly #changes: { readonly [bucket in BucketName]: Changes };
   readonly #sorted: { [bucket in BucketName]?: string[] } = {};
 
@@ -79,14 +84,24 @@ export class Batch {
     return records;
   }
 
+  /** If this list is not empty, it holds all that `changes("key")` would return. */
+  get deletedRevisions(): RevisionRecords {
+    return this.#deleted;
+  }
+
   changes(bucket: BucketName): Changes {
+    if (bucket === "key") this.#moveDeletedToMap();
     return this.#changes[bucket];
   }
 
   putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
     this.operations++;
     this.bytes += value.length + OPERATION_BYTES;
-    if (main < this.firstRevision) this.firstRevision = main;
+    if (main < this.firstRevision) {
+      this.firstRevision = main;
+      const deleted = this.#deleted;
+      if (deleted.count > 0 && main <= deleted.main(deleted.count - 1)) this.#moveDeletedToMap();
+    }
     if (!this.revisions.append(main, sub, tombstone, value)) {
       const length = putRevisionKey(scratch, main, sub, tombstone);
       this.#change("key", scratch.subarray(0, length), value);
@@ -108,7 +123,7 @@ export class Batch {
   delete(bucket: BucketName, key: Uint8Array): void {
     this.operations++;
     this.bytes += key.length + OPERATION_BYTES;
-    this.#change(bucket, key, null);
+    if (bucket !== "key" || !this.#listDeleted(key)) this.#change(bucket, key, null);
   }
 
   /** Returns undefined if the batch does not change the key, and null if it deletes the key. */
@@ -119,11 +134,11 @@ export class Batch {
       if (value !== undefined) return value;
     }
     if (bucket !== "key" || !isRevisionKey(key)) return undefined;
-    return this.revisions.find(
-      readUint64(key, 0),
-      readUint64(key, 9),
-      key.length === TOMBSTONE_KEY_BYTES,
-    );
+    const main = readUint64(key, 0);
+    const sub = readUint64(key, 9);
+    const tombstone = key.length === TOMBSTONE_KEY_BYTES;
+    if (this.#deleted.find(main, sub, tombstone) !== undefined) return null;
+    return this.revisions.find(main, sub, tombstone);
   }
 
   /** Returns the put record of the revision, or its tombstone if there is no put record. */
@@ -144,11 +159,18 @@ export class Batch {
       if (tombstone !== undefined) return tombstone;
       return asPut === null || asTombstone === null ? null : undefined;
     }
+    const deleted = this.#deleted;
+    if (deleted.count > 0 && (deleted.find(main, sub, false) ?? deleted.find(main, sub, true)))
+      return null;
     return revisions.find(main, sub, false) ?? revisions.find(main, sub, true);
   }
 
   /** Iterates over a bucket's changes in ascending key order, starting at `start`. */
   *cursor(bucket: BucketName, start: Uint8Array): Generator<BatchCursor, void, void> {
+    const deleted = this.#deleted;
+    if (bucket === "key" && deleted.count > 0) {
+      if (compareBytes(start, deleted.key(deleted.count - 1)) <= 0) this.#moveDeletedToMap();
+    }
     const keys = this.#sortedKeys(bucket);
     // Keys added during the iteration are not visited.
     const { length } = keys;
@@ -172,8 +194,26 @@ export class Batch {
     }
   }
 
+  /** Returns false if the deletion does not belong in the list. */
+  #listDeleted(key: Uint8Array): boolean {
+    if (this.#changes.key.size > 0 || !isRevisionKey(key)) return false;
+    const main = readUint64(key, 0);
+    const tombstone = key.length === TOMBSTONE_KEY_BYTES;
+    return (
+      main < this.firstRevision &&
+      this.#deleted.append(main, readUint64(key, 9), tombstone, EMPTY_BYTES)
+    );
+  }
+
+  #moveDeletedToMap(): void {
+    const deleted = this.#deleted;
+    if (deleted.count === 0) return;
+    this.#deleted = new RevisionRecords();
+    for (let i = 0; i < deleted.count; i++) this.#change("key", deleted.key(i), null);
+  }
+
   #change(bucket: BucketName, key: Uint8Array, value: Uint8Array | null): void {
-    const changes = this.#changes[bucket];
+    const changes = this.changes(bucket);
     const text = bytesToLatin1(key);
     const sorted = this.#sorted[bucket];
     if (sorted !== undefined && !changes.has(text)) {

@@ -189,7 +189,9 @@ export class Compactor {
         }
         visited++;
         bytes += value.length;
-        if (!this.#survives(job, key, value)) doomed.push(key.slice());
+        if (this.#survives(job, key, value)) return true;
+        // `slice` would move the key's bytes out of the heap, which is several times slower.
+        doomed.push(encodeRevisionKey(mainOf(key), subOf(key), isTombstoneKey(key)));
         return true;
       },
     );
