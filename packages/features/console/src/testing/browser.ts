@@ -90,7 +90,7 @@ async function load(page: Page, url: string): Promise<void> {
 
 export async function signIn(page: Page, user: NonNullable<TabOptions["user"]>): Promise<void> {
   await page.getByLabel("User name").fill(user.name);
-  await page.getByLabel("Password").fill(user.password);
+  await page.getByLabel("Password", { exact: true }).fill(user.password);
   await page.getByRole("button", { name: "Sign in" }).click();
   await page.getByRole("dialog", { name: "Sign in" }).waitFor({ state: "detached" });
 }
