@@ -21,6 +21,10 @@ export const session = signal<Me | null>(null);
  */
 export const me = (): Me => session.value!;
 
+/** Changes with the user's read permissions. A view of keys uses it as its `key`, to discard its data. */
+export const readScope = (): string =>
+  JSON.stringify(me().isRoot || me().permissions.filter(({ read }) => read));
+
 /** Whether the user may change members, users and other cluster settings through this member. */
 export const canAdminister = (): boolean => me().isRoot && !me().readOnly;
 

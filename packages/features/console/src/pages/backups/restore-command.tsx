@@ -48,8 +48,8 @@ function CommandDialog({ listing: { destination, restore }, chain, point }: Rest
     <Dialog title={`Restore revision ${formatNumber(point.revision)}`} isWide footer={footer}>
       <p>
         The command creates the data directory of a new one-member cluster, on the host where you
-        run it. It does not change this cluster. To replace this cluster's data instead, follow
-        the restore steps in the manual, with these flags except <code>--data-dir</code>.
+        run it. It does not change this cluster. To replace this cluster's data instead, follow the
+        restore steps in the manual, with these flags except <code>--data-dir</code>.
       </p>
       <TextField label="Data directory" isMono value={dataDir} onValue={setDataDir} />
       {isEncrypted && (

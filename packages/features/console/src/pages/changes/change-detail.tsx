@@ -8,7 +8,11 @@ import { SafeText } from "../../ui/safe-text.tsx";
 import { Loaded } from "../../ui/states.tsx";
 import { ancestorsOf, delimiter } from "../keys/data/location.ts";
 import { contentOf, readHistory } from "../keys/data/store.ts";
-import { restoreDeleted } from "../keys/edit/restore-deleted.tsx";
+import { undoOperation } from "../keys/edit/operation-dialog.tsx";
+import { restoreDeleted, undoRevision } from "../keys/edit/restore.tsx";
+import { titleOf } from "../keys/operations/describe.ts";
+import { moveOf } from "../keys/operations/journal.ts";
+import { journal } from "../keys/operations/stored-journal.ts";
 import { ChangeBadge } from "../keys/value/change-badge.tsx";
 import { ChangeOrigin } from "../keys/value/change-time.tsx";
 import { ValueDiff } from "../keys/value/value-diff.tsx";
@@ -24,7 +28,12 @@ export function ChangeDetail(props: { change: Change; prefix: string; onClose():
     },
     [change],
   );
-  const prefix = ancestorsOf(key, delimiter()).at(-1) ?? "";
+  const prefix = ancestorsOf(key, delimiter()).at(-1);
+  // A top-level key has no prefix but the whole store.
+  const selection = prefix === undefined ? { key } : { prefix };
+  const operation = journal.read().find(({ transactions }) => transactions.includes(revision));
+  // Restoring one side of a rename would leave its keys under neither name.
+  const isMove = operation !== undefined && moveOf(operation) !== undefined;
   return (
     <div class="split-detail">
       <header class="feed-detail-header">
@@ -39,10 +48,12 @@ export function ChangeDetail(props: { change: Change; prefix: string; onClose():
         <a class="button small" href={href("keys", { key, tab: "history", to: revision })}>
           History
         </a>
-        <a class="button small" href={href("keys", { prefix, revision: revision - 1 })}>
-          Keys before this change
-        </a>
-        {change.type === "delete" && canWrite(key) && (
+        {!isMove && (
+          <a class="button small" href={href("keys", { ...selection, revision: revision - 1 })}>
+            Keys before this change
+          </a>
+        )}
+        {canWrite(key) && !isMove && change.type === "delete" && (
           <Button
             isSmall
             onClick={() => restoreDeleted({ prefix: props.prefix, deletedAt: revision })}
@@ -50,7 +61,25 @@ export function ChangeDetail(props: { change: Change; prefix: string; onClose():
             Undo the deletion
           </Button>
         )}
+        {canWrite(key) && !operation && (
+          <Button isSmall onClick={() => undoRevision(revision)}>
+            Undo this revision
+          </Button>
+        )}
+        {operation && (
+          <Button isSmall onClick={() => undoOperation(operation)}>
+            Undo the operation
+          </Button>
+        )}
       </div>
+      {operation && (
+        <p class="muted">
+          <SafeText
+            text={`Part of your operation "${titleOf(operation.intent)}"`}
+            maxLength={300}
+          />
+        </p>
+      )}
       <Loaded resource={values}>
         {([after, before]) => (
           <>

@@ -1,4 +1,4 @@
-/** The controls that both views of the Changes page have. */
+/** The controls that the views of the Changes page share. */
 
 import { setParams } from "../../navigation/router.ts";
 import { Tabs } from "../../ui/tabs.tsx";
@@ -6,6 +6,7 @@ import { Tabs } from "../../ui/tabs.tsx";
 const VIEWS = [
   { id: "feed", title: "All changes" },
   { id: "deleted", title: "Recently deleted" },
+  { id: "operations", title: "Operations" },
 ] as const;
 
 export function ViewTabs({ selected }: { selected: (typeof VIEWS)[number]["id"] }) {

@@ -13,7 +13,9 @@ import { EmptyState, Loaded } from "../../ui/states.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { type Deletion, listDeletions } from "../keys/data/deletions.ts";
 import { writtenRevision } from "../keys/data/store.ts";
-import { restoreDeleted } from "../keys/edit/restore-deleted.tsx";
+import { restoreDeleted } from "../keys/edit/restore.tsx";
+import { moveOf } from "../keys/operations/journal.ts";
+import { journal } from "../keys/operations/stored-journal.ts";
 import { ChangeTime } from "../keys/value/change-time.tsx";
 import { PrefixField, ViewTabs } from "./controls.tsx";
 
@@ -27,6 +29,13 @@ export function DeletedView({ prefix }: { prefix: string }) {
   const page = useResource(
     (signal) => listDeletions(query, signal),
     [pages, writtenRevision.value],
+  );
+  // The keys of a rename still exist, under their new names.
+  const moves = new Set(
+    journal
+      .read()
+      .filter(moveOf)
+      .flatMap(({ transactions }) => transactions),
   );
   return (
     <>
@@ -45,7 +54,7 @@ export function DeletedView({ prefix }: { prefix: string }) {
             <Table
               label="Deletions"
               isStacked
-              rows={deletions}
+              rows={deletions.filter(({ revision }) => !moves.has(revision))}
               rowKey={({ revision }) => revision}
               columns={columnsFor(
                 prefix,

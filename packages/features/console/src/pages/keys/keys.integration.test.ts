@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
-import type { Page } from "playwright-core";
+import type { Page, Route } from "playwright-core";
 import { parseJson } from "../../api/json.ts";
 import type { Entry, RangePage } from "../../api/types.ts";
 import { assertAccessible, skipWithoutBrowser } from "../../testing/browser.ts";
@@ -149,7 +149,7 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     await shows(page, "2,100 matches in 2,100 keys");
   });
 
-  test("bulk changes are previewed, fail if a key has changed, and can be undone", async (t) => {
+  test("bulk changes are previewed, stop if a key has changed, and can be undone", async (t) => {
     const original = numbered("bulk/", 150);
     await fixture.put(original);
     const page = await fixture.open(t, "keys?prefix=bulk/");
@@ -158,9 +158,17 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     await shows(page, "150 to create");
     await assertAccessible(page);
     original["bulk/1000"] = "changed after the preview";
-    await fixture.put({ "bulk/1000": original["bulk/1000"] });
+    const changeFirst = async (route: Route) => {
+      if (route.request().postData()!.includes('"if"'))
+        await fixture.put({ "bulk/1000": original["bulk/1000"]! });
+      await route.fallback();
+    };
+    await page.route("**/txn", changeFirst);
     await button(page, "Rename").click();
-    await shows(page, "A key has changed since the preview");
+    await shows(page, "another client has changed bulk/1000");
+    await page.unroute("**/txn");
+    await page.locator("summary", { hasText: "bulk/1000" }).click();
+    await shows(page, "changed after the preview");
     assert.deepEqual(await stored("moved/"), {});
     await submit(page, "Rename");
     assert.deepEqual(Object.values(await stored("moved/")), Object.values(original));
@@ -189,11 +197,9 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     await shows(page, /^1,903 changes$/);
     await page.getByRole("tab", { name: "Recently deleted" }).click();
     await button(page, "Restore").click();
-    await shows(page, "Restores 1,101 keys");
+    await shows(page, "1,100 to create");
+    await shows(page, "Skipping 1 key with an expired lease");
     await assertAccessible(page);
-    await page.getByRole("dialog").getByRole("button", { name: "Restore" }).click();
-    await shows(page, "Skipped 1 key with an expired lease");
-    await shows(page, "Restores 1 key.");
     await page.getByLabel("as permanent keys").check();
     await submit(page, "Restore");
     await shows(page, "No deleted keys to restore");

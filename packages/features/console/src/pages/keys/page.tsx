@@ -12,14 +12,14 @@ import {
 import { useState } from "preact/hooks";
 import { get } from "../../api/client.ts";
 import { useResource } from "../../api/hooks.ts";
-import { canWriteAny, me } from "../../api/session.ts";
+import { canWriteAny, me, readScope } from "../../api/session.ts";
 import { isStale } from "../../api/staleness.ts";
 import { useCommands } from "../../navigation/commands.ts";
 import { href, navigate, route, setParams } from "../../navigation/router.ts";
 import { formatCount } from "../../text/format.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
-import { FormDialog, openDialog } from "../../ui/dialog.tsx";
+import { defineDialog, FormDialog } from "../../ui/dialogs/index.ts";
 import { TextField } from "../../ui/fields.tsx";
 import { Card, PageHeader } from "../../ui/layout.tsx";
 import { Menu } from "../../ui/menu.tsx";
@@ -68,8 +68,8 @@ async function hasV2Keys(signal: AbortSignal): Promise<boolean> {
 export function Page() {
   const { key, prefix, search, v2 } = route.value.params;
   const revision = viewedRevision();
-  const { data: summary } = useResource(pollStore, [], { refreshMs: POLL_INTERVAL_MS });
-  const { data: hasV2 } = useResource(hasV2Keys, []);
+  const { data: summary } = useResource(pollStore, [readScope()], { refreshMs: POLL_INTERVAL_MS });
+  const { data: hasV2 } = useResource(hasV2Keys, [readScope()]);
   const isV3 = v2 === undefined;
   const canCreate = isV3 && revision === undefined && canWriteAny();
   const folder = prefix ?? ancestorsOf(key ?? "", delimiter()).at(-1) ?? "";
@@ -88,7 +88,11 @@ export function Page() {
       icon: ArchiveRestore,
       run: () => navigate(href("changes", { tab: "deleted" })),
     },
-    isV3 && { title: "Change the delimiter", icon: SeparatorVertical, run: changeDelimiter },
+    isV3 && {
+      title: "Change the delimiter",
+      icon: SeparatorVertical,
+      run: () => changeDelimiter(),
+    },
   ];
   useCommands([
     canCreate && { title: "New key", icon: Plus, shortcut: "n", run: create },
@@ -136,10 +140,13 @@ export function Page() {
         />
       )}
       {revision && <RevisionBar revision={revision} />}
-      {!isV3 && <V2Keys path={v2} />}
+      {!isV3 && <V2Keys key={readScope()} path={v2} />}
       {isV3 && isEmpty && <NoKeys />}
       {isV3 && !isEmpty && (
-        <div class={`split fill-page${key || prefix !== undefined ? " has-selection" : ""}`}>
+        <div
+          key={readScope()}
+          class={`split fill-page${key || prefix !== undefined ? " has-selection" : ""}`}
+        >
           <div class="split-list">
             <PathBox />
             {search ? <SearchResults search={search} /> : <TreeView poll={summary} />}
@@ -182,9 +189,10 @@ function NoKeys() {
   );
 }
 
-function changeDelimiter(): void {
-  openDialog(<DelimiterDialog />);
-}
+const changeDelimiter = defineDialog({
+  id: "change-delimiter",
+  render: () => <DelimiterDialog />,
+}).open;
 
 function DelimiterDialog() {
   const [text, setText] = useState(delimiter());
@@ -194,7 +202,7 @@ function DelimiterDialog() {
     setParams({ delimiter: text === "/" ? undefined : text, prefix: undefined });
   };
   return (
-    <FormDialog title="Change the delimiter" submitLabel="Apply" action={apply}>
+    <FormDialog title="Change the delimiter" submitLabel="Apply" isRead action={apply}>
       <TextField
         label="Delimiter"
         isMono

@@ -16,6 +16,8 @@ export const DIALOG_IDS = [
   "back-up-now", "restore-command",
 
   // Keys and changes
+  "copy-keys", "delete-key", "delete-prefix", "import-keys", "restore-keys", "change-delimiter",
+  "undo-operation", "continue-operation", "continue-import",
 ] as const;
 
 export type DialogId = (typeof DIALOG_IDS)[number];

@@ -24,5 +24,7 @@ export const USAGE_KEYS = 10_000;
 /** The maximum size of one transaction. The size is halved if it exceeds the member's limits. */
 export const BATCH_ITEMS = 64;
 export const BATCH_BYTES = 512 << 10;
-/** Keys per request when a deletion is undone. Only one page is held in memory. */
-export const RESTORE_PAGE_KEYS = 1000;
+/** Changes or deleted keys per request when an operation reads the history. */
+export const HISTORY_PAGE_ITEMS = 1000;
+/** A preview lists this many keys of each kind. */
+export const PREVIEW_ROWS = 100;

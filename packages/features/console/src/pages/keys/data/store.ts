@@ -96,11 +96,13 @@ export async function revisionsAt(time: Date): Promise<{ oldest: number; newest:
   return { oldest: oldest!, newest: newest! };
 }
 
+type ReadPage = (query: Query) => Promise<RangePage>;
+
 /** Yields the pages of a range, all at one revision. */
-export async function* scan(query: Query, signal?: AbortSignal): AsyncGenerator<RangePage> {
+export async function* scan(query: Query, readPage: ReadPage): AsyncGenerator<RangePage> {
   let cursor: string | undefined;
   do {
-    const page = await list({ limit: SCAN_PAGE_KEYS, ...query, cursor }, signal);
+    const page = await readPage({ limit: SCAN_PAGE_KEYS, ...query, cursor });
     yield page;
     cursor = page.cursor ?? undefined;
   } while (cursor !== undefined);
@@ -115,10 +117,14 @@ export const sizeOf = ({ size, value = "" }: Entry): number => size ?? byteLengt
  * Reads all keys with a prefix.
  * @throws Error if the keys exceed the size limits of a bulk operation.
  */
-export async function readAll(prefix: string, revision: number | undefined, signal?: AbortSignal) {
+export async function readAll(
+  prefix: string,
+  revision: number | undefined,
+  readPage: ReadPage = list,
+) {
   const entries: FullEntry[] = [];
   let bytes = 0;
-  for await (const page of scan({ prefix, revision, count: true }, signal)) {
+  for await (const page of scan({ prefix, revision, count: true }, readPage)) {
     entries.push(...(page.entries as FullEntry[]));
     for (const entry of page.entries) bytes += entry.key.length + sizeOf(entry);
     if (page.count! > BULK_KEYS || bytes > BULK_BYTES) throw tooLarge();

@@ -76,6 +76,7 @@ export function HistoryPanel({ name, canRestore }: { name: string; canRestore: b
               to={to}
               changes={changes}
               latest={pages.length === 0 ? changes[0]!.revision : undefined}
+              compactedAt={compactedAt}
               canRestore={canRestore}
             />
           </div>
@@ -90,6 +91,7 @@ function Comparison(props: {
   to: number;
   changes: readonly Change[];
   latest: number | undefined;
+  compactedAt: number;
   canRestore: boolean;
 }) {
   const { name, to } = props;
@@ -137,13 +139,15 @@ function Comparison(props: {
           </select>
         </label>
         <span class="grow" />
-        <a
-          class="button icon-only"
-          title="Browse the keys before this change"
-          href={keysHref({ key: name, revision: to - 1 })}
-        >
-          <Icon icon={FolderClock} />
-        </a>
+        {to > props.compactedAt && (
+          <a
+            class="button icon-only"
+            title="Browse the keys before this change"
+            href={keysHref({ key: name, revision: to - 1 })}
+          >
+            <Icon icon={FolderClock} />
+          </a>
+        )}
         {props.canRestore && restorable && (
           <Button icon={RotateCcw} onClick={() => restoreKey(name, restorable.revision)}>
             Restore {restorable.revision}

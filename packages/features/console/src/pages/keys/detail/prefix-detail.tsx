@@ -26,7 +26,7 @@ import { EmptyState, ErrorState, Loading, Notice } from "../../../ui/states.tsx"
 import { Table } from "../../../ui/table.tsx";
 import { USAGE_KEYS } from "../data/limits.ts";
 import { delimiter, keysHref, viewedRevision } from "../data/location.ts";
-import { writtenRevision } from "../data/store.ts";
+import { storeRevision, writtenRevision } from "../data/store.ts";
 import { Usage } from "../data/usage.ts";
 import { useScan } from "../data/use-scan.ts";
 import { copyKeys } from "../edit/copy-keys.tsx";
@@ -85,6 +85,7 @@ function SpaceByPrefix({ prefix, revision }: { prefix: string; revision: number 
     {
       query: { prefix, revision, values: false },
       maxKeys: USAGE_KEYS,
+      version: revision ?? storeRevision.value,
       create: () => new Usage(prefix, separator),
       add(usage, entries) {
         for (const { key, size } of entries) usage.add(key, byteLength(key) + size!);

@@ -1,16 +1,13 @@
 /** Copies or renames one key, or all keys with a prefix. */
 
 import { useState } from "preact/hooks";
-import { sleep } from "../../../api/client.ts";
 import { navigate } from "../../../navigation/router.ts";
-import { openDialog } from "../../../ui/dialog.tsx";
-import { SafeText } from "../../../ui/safe-text.tsx";
-import { keysHref } from "../data/location.ts";
-import { copySteps, type Plan } from "../data/plans.ts";
-import { readAll } from "../data/store.ts";
-import { readKeys } from "../data/transactions.ts";
+import { visible } from "../../../text/visible.ts";
+import { defineDialog } from "../../../ui/dialogs/index.ts";
+import { delimiter, keysHref } from "../data/location.ts";
+import type { Plan } from "../operations/plan.ts";
 import { KeyField } from "./key-field.tsx";
-import { PlanDialog } from "./plan-dialog.tsx";
+import { OperationDialog } from "./operation-dialog.tsx";
 
 const TYPING_DELAY_MS = 300;
 
@@ -20,38 +17,41 @@ interface CopyRequest {
   readonly isMove: boolean;
 }
 
-export function copyKeys(request: CopyRequest): void {
-  openDialog(<CopyDialog {...request} />);
-}
+export const copyKeys = defineDialog({
+  id: "copy-keys",
+  render: (request: CopyRequest) => <CopyDialog {...request} />,
+}).open;
 
 function CopyDialog({ kind, source, isMove }: CopyRequest) {
   const [target, setTarget] = useState(source);
   const verb = isMove ? "Rename" : "Copy";
-  const targetOf = (key: string) => target + key.slice(source.length);
-  const plan = async (signal: AbortSignal): Promise<Plan | null> => {
-    if (target === source || target === "") return null;
-    await sleep(TYPING_DELAY_MS, signal);
-    const sources =
-      kind === "key"
-        ? [...(await readKeys([source], signal)).values()]
-        : (await readAll(source, undefined, signal)).entries;
-    const existing = await readKeys(
-      sources.map(({ key }) => targetOf(key)),
-      signal,
-    );
-    const notes =
-      existing.size > 0 ? ["Keys that exist at the destination will be overwritten."] : [];
-    return { steps: copySteps(sources, targetOf, existing, isMove), notes };
+  const isPrefix = kind === "prefix";
+  const review = ({ steps }: Plan) => {
+    const notes: string[] = [];
+    const [end, example] = [delimiter(), steps[0]?.[0]?.key];
+    if (isPrefix && example && source.endsWith(end) && !target.endsWith(end)) {
+      const from = source + example.slice(target.length);
+      notes.push(
+        visible(`The new prefix does not end with ${end}, so ${from} becomes ${example}.`),
+      );
+    }
+    if (steps.some(([copy]) => copy!.before))
+      notes.push("Keys that exist at the destination will be overwritten.");
+    return notes;
   };
+  const isComplete = target !== source && target !== "";
   return (
-    <PlanDialog
-      title={<SafeText text={`${verb} ${source}`} maxLength={200} />}
+    <OperationDialog
+      title={`${verb} ${source}`}
       submitLabel={verb}
-      plan={plan}
-      inputs={[target]}
-      onApplied={() => navigate(keysHref({ [kind]: target }))}
+      intent={isComplete ? { kind: isMove ? "rename" : "copy", source, target, isPrefix } : null}
+      delayMs={TYPING_DELAY_MS}
+      review={review}
+      onFinished={() => navigate(keysHref({ [kind]: target }))}
     >
-      <KeyField label={`New ${kind}`} value={target} onValue={setTarget} />
-    </PlanDialog>
+      <div data-disposable>
+        <KeyField label={`New ${kind}`} value={target} onValue={setTarget} />
+      </div>
+    </OperationDialog>
   );
 }

@@ -1,39 +1,45 @@
 import { isKubernetesValue, KUBERNETES_PREFIX } from "@kvorum/key-formats/kubernetes";
-import { call } from "../../../api/client.ts";
-import { useResource } from "../../../api/hooks.ts";
-import { isProblem } from "../../../api/problem.ts";
+import type { Attempt } from "../../../api/timeout.ts";
 import { navigate } from "../../../navigation/router.ts";
 import { formatCount } from "../../../text/format.ts";
-import { FormDialog, openDialog } from "../../../ui/dialog.tsx";
+import { defineDialog, FormDialog } from "../../../ui/dialogs/index.ts";
 import { SafeText } from "../../../ui/safe-text.tsx";
-import { Loaded } from "../../../ui/states.tsx";
-import { toast } from "../../../ui/toast.tsx";
+import { PREVIEW_ROWS } from "../data/limits.ts";
 import { keysHref } from "../data/location.ts";
-import { deleteStep } from "../data/plans.ts";
-import { list, noteWrite } from "../data/store.ts";
-import { readKeys } from "../data/transactions.ts";
+import { list } from "../data/store.ts";
+import { deleteAll } from "../operations/apply.ts";
+import { latest, newOperation } from "../operations/journal.ts";
+import { plainApi } from "../operations/plain-api.ts";
+import { journal } from "../operations/stored-journal.ts";
 import { KeyPreview } from "./key-preview.tsx";
 import { useKubernetesGuard } from "./kubernetes-guard.tsx";
-import { openPlanDialog, PREVIEW_ROWS } from "./plan-dialog.tsx";
-import { restoreDeleted } from "./restore-deleted.tsx";
+import { OperationDialog, toastResult } from "./operation-dialog.tsx";
 
-export function deleteKey(key: string): void {
-  openPlanDialog({
-    title: "Delete key",
-    submitLabel: "Delete",
-    plan: async (signal) => ({
-      steps: [...(await readKeys([key], signal)).values()].map(deleteStep),
-    }),
-  });
-}
+export const deleteKey = defineDialog({
+  id: "delete-key",
+  render: (source: string) => (
+    <OperationDialog
+      title="Delete key"
+      submitLabel="Delete"
+      intent={{ kind: "delete", source, isPrefix: false }}
+    />
+  ),
+}).open;
 
-/**
- * Opens a dialog that deletes a prefix. One transaction deletes any number of keys, so the dialog
- * reads only a sample of the keys.
- */
-export function deletePrefix(prefix: string): void {
-  openDialog(<DeletePrefixDialog prefix={prefix} />);
-}
+/** One transaction deletes any number of keys, so the dialog reads only a sample of the keys. */
+export const deletePrefix = defineDialog({
+  id: "delete-prefix",
+  title: "Delete prefix",
+  read: readSample,
+  // The deletion is conditional on the sample's revision, which covers the other changes.
+  basis: ({ count }) => count,
+  render: (prefix, sample) =>
+    sample.count === 0 ? (
+      "No key has this prefix."
+    ) : (
+      <DeletePrefixDialog prefix={prefix} sample={sample} />
+    ),
+}).open;
 
 async function readSample(prefix: string, signal: AbortSignal) {
   const page = await list({ prefix, limit: PREVIEW_ROWS, count: true }, signal);
@@ -46,51 +52,36 @@ async function readSample(prefix: string, signal: AbortSignal) {
   return { ...page, count: page.count!, hasKubernetes };
 }
 
-function DeletePrefixDialog({ prefix }: { prefix: string }) {
-  const sample = useResource((signal) => readSample(prefix, signal), []);
-  const { count = 0, hasKubernetes = false, revision: unchangedSince } = sample.data ?? {};
-  const guard = useKubernetesGuard(hasKubernetes);
-  const remove = async () => {
-    try {
-      const query = { prefix, unchangedSince };
-      const { revision, deleted } = await call<{ revision: number; deleted: number }>(
-        "DELETE",
-        "range",
-        { query },
-      );
-      noteWrite(revision);
-      const action = { label: "Undo", run: () => restoreDeleted({ prefix, deletedAt: revision }) };
-      toast(`Deleted ${formatCount(deleted, "key")} at revision ${revision}`, { action });
-      navigate(keysHref({}));
-    } catch (error) {
-      if (!isProblem(error, "PreconditionFailed")) throw error;
-      sample.reload();
-      throw new Error("A key has changed since the preview. Review the keys again.", {
-        cause: error,
-      });
-    }
+function DeletePrefixDialog(props: {
+  prefix: string;
+  sample: Awaited<ReturnType<typeof readSample>>;
+}) {
+  const { prefix, sample } = props;
+  const { entries, count, revision } = sample;
+  const guard = useKubernetesGuard(sample.hasKubernetes);
+  const remove = async ({ signal }: Attempt) => {
+    const operation = newOperation(
+      { kind: "delete", source: prefix, isPrefix: true },
+      revision,
+      Date.now(),
+    );
+    await deleteAll(plainApi(signal), journal, operation);
+    toastResult(latest(journal, operation));
+    navigate(keysHref({}));
   };
   return (
     <FormDialog
       title={<SafeText text={`Delete ${prefix}`} maxLength={200} />}
       isWide
       isDanger
-      submitLabel={count === 0 ? "Delete" : `Delete ${formatCount(count, "key")}`}
-      canSubmit={count > 0 && guard.isSatisfied}
+      submitLabel={`Delete ${formatCount(count, "key")}`}
+      canSubmit={guard.isSatisfied}
       action={remove}
     >
-      <Loaded resource={sample}>
-        {({ entries }) => (
-          <>
-            <p class="muted">
-              {count === 0
-                ? "No key has this prefix."
-                : "Until the history is compacted, you can restore the keys under Changes, Recently deleted."}
-            </p>
-            {count > 0 && <KeyPreview entries={entries} count={count} />}
-          </>
-        )}
-      </Loaded>
+      <p class="muted">
+        Until the history is compacted, you can restore the keys under Changes, Recently deleted.
+      </p>
+      <KeyPreview entries={entries} count={count} />
       {guard.fields}
     </FormDialog>
   );

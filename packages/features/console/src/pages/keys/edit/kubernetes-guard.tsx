@@ -15,7 +15,9 @@ export function useKubernetesGuard(isNeeded: boolean) {
         The API server's validation, admission control and finalizers are bypassed. Use kubectl if
         you can.
       </Notice>
-      <TextField label={`Type ${CONFIRMATION} to confirm`} value={typed} onValue={setTyped} />
+      <div data-disposable>
+        <TextField label={`Type ${CONFIRMATION} to confirm`} value={typed} onValue={setTyped} />
+      </div>
     </>
   );
   return { fields, isSatisfied: !isNeeded || typed === CONFIRMATION };
