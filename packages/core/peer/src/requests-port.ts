@@ -145,7 +145,7 @@ export interface PeerRequests {
 
 /**
  * The methods that a member runs for its peers: those of the Maintenance service that apply to one
- * member, and `RevokeToken`, whose request is the token.
+ * member, `RevokeToken` and `LeaseTimes`. See docs/spec/peer-protocol.md 8.9.
  */
 export const PEER_MAINTENANCE = [
   "Status",
@@ -154,6 +154,7 @@ export const PEER_MAINTENANCE = [
   "Hash",
   "HashKV",
   "RevokeToken",
+  "LeaseTimes",
 ] as const;
 
 export interface MaintenanceRequest {

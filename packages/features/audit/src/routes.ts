@@ -61,6 +61,9 @@ export function auditFeature(log: {
         "Only the records whose keys or ranges include a key with this prefix.",
       ),
       failed: parameter.boolean("Only the requests that failed, or only those that succeeded."),
+      reads: parameter.boolean(
+        "With false, omit successful reads and watches, and searches of this log.",
+      ),
       revision: parameter.integer("With `key`, only the write that made this change.", 1),
       key: parameter.bytes("The key that changed at `revision`."),
       limit: parameter.integer(`The maximum number of records. Default ${DEFAULT_LIMIT}.`, 1, 1000),
@@ -84,6 +87,7 @@ export function auditFeature(log: {
         verb: query.verb,
         prefix: query.prefix && bytesToLatin1(query.prefix),
         isFailed: query.failed,
+        omitsReads: query.reads === false,
         change: changeOf(calls, query),
       };
       const limit = query.limit ?? DEFAULT_LIMIT;

@@ -65,8 +65,10 @@ export const FORWARDED_CALL_TIMEOUT_MS = 30 * 60_000;
  * status.
  */
 export const REMOTE_STATUS_TIMEOUT_MS = 2000;
-/** Items in a page of lease details or lock queues. Each lease costs a request to the leader. */
+/** Items in a page of lease details or lock queues. */
 export const MAX_LEASE_PAGE_ITEMS = 100;
+/** The largest `offset` of such a page. A scan keeps and sorts the items before the page. */
+export const MAX_LEASE_OFFSET = 50_000;
 /**
  * In a page of lease details, deletions or lock queues, the maximum number of keys or waiters per
  * item.

@@ -114,3 +114,33 @@ test("lease details and lock queues reject a JWT that predates a password change
   assert.equal((await api.send("POST /rpc/auth/user/changepw", change)).status, 200);
   assert.deepEqual(await statuses(), [401, 401]);
 });
+
+test("a search and an order cover all leases and queues, within the caller's permissions", async (t) => {
+  const { api, etcd } = await startWithApi(t);
+  const ids: string[] = [];
+  for (const ttl of [900, 300, 600])
+    ids.push((await api.send(`POST /leases?ttl=${ttl}`)).json.lease);
+  for (let i = 10; i < 40; i++) await api.put(`alice/${i}?lease=${ids[2]}`, "");
+  await api.put(`alice/%C3%84rger?lease=${ids[2]}`, "");
+  await api.put(`bob/vote/${ids[0]!.replace(/^0+/, "")}?lease=${ids[0]}`, "Host-7");
+  const list = async (query: string, headers = {}) =>
+    (await api.send(`GET /leases?details=true&${query}`, { headers })).json;
+  assert.deepEqual((await list("sort=ttl")).leases, [ids[1], ids[2], ids[0]]);
+  assert.deepEqual((await list("sort=keyCount&descending=true&offset=1&limit=1")).leases, [ids[0]]);
+  const found = await list("search=%C3%A4RG");
+  assert.deepEqual([found.count, found.details[0].keys[0]], [1, "alice/Ärger"]);
+  assert.deepEqual((await list(`search=${ids[1]}`)).leases, [ids[1]]);
+  assert.equal((await list(`sort=ttl&cursor=${ids[0]}`)).status, 400);
+  const queues = async (query: string, headers = {}) =>
+    (await api.send(`GET /lock-queues?${query}`, { headers })).json.queues.length;
+  assert.deepEqual(
+    [await queues("search=host-7"), await queues("search=host-8"), await queues("offset=1")],
+    [1, 0, 0],
+  );
+  await enableAuth(etcd);
+  const alice = basic("alice", "secret");
+  assert.deepEqual(
+    [(await list("search=vote", alice)).count, await queues("search=host", alice)],
+    [0, 0],
+  );
+});

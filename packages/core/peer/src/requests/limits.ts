@@ -27,5 +27,5 @@ export const MAX_IDLE_CONNECTIONS_PER_ADDRESS = 4;
 /** Maximum body size in bytes of a response to `GET /kvorum/status`. */
 export const MAX_STATUS_BYTES: number = 256 * 1024;
 
-/** The largest body of a maintenance request. It holds a token, or a message with one number. */
+/** The largest body of a maintenance request. It holds a token, a small message or 8,192 lease IDs. */
 export const MAX_MAINTENANCE_REQUEST_BYTES: number = 64 * 1024;

@@ -18,7 +18,7 @@ import {
 import type { CallContext, GrpcRoutes, Peer } from "@kvorum/http2";
 import { EntryTimes } from "@kvorum/member";
 import type { MaintenanceRequest, MaintenanceResult, PeerRequests } from "@kvorum/peer";
-import { GrpcStatus } from "@kvorum/proto";
+import { GrpcStatus, RequestError } from "@kvorum/proto";
 import type { SizeObserver } from "@kvorum/store";
 import type { Counter, Gauge, Labelled, Logger, MetricsRegistry } from "@kvorum/telemetry";
 import { ExtensionPeer } from "../auth/extension-peer.ts";
@@ -190,6 +190,10 @@ export class ExtensionRuntime {
       return (
         (await this.#attached.replica.revokeToken(bytesToUtf8(body))) ?? { response: EMPTY_BYTES }
       );
+    }
+    if (method === "LeaseTimes") {
+      const response = this.#attached.replica.leaseTimes(body);
+      return response === null ? new RequestError("NotLeader") : { response };
     }
     const path = `/etcdserverpb.Maintenance/${method}`;
     // A sender with auth disabled has checked nothing, so this member decides about its caller.

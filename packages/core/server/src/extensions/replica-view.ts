@@ -162,6 +162,23 @@ export class ReplicaView {
   > {
     return this.#member.store.lessor;
   }
+  /**
+   * Looks up many leases, in the format of the peer method `LeaseTimes`. Returns null unless this
+   * member tracks their expiry. It does not confirm its leadership, so use the result only for display.
+   */
+  leaseTimes(ids: Uint8Array): Uint8Array | null {
+    const { store } = this.#member;
+    if (!store.lessor.isPrimary) return null;
+    const request = new DataView(ids.buffer, ids.byteOffset, ids.length);
+    const response = new DataView(new ArrayBuffer(2 * ids.length));
+    const nowMs = this.#member.nowMs;
+    for (let at = 0; at + 8 <= ids.length; at += 8) {
+      const times = store.lessor.timeToLive(request.getBigInt64(at), nowMs);
+      response.setFloat64(2 * at, times?.remainingSeconds ?? -1);
+      response.setFloat64(2 * at + 8, times?.grantedTtlSeconds ?? 0);
+    }
+    return new Uint8Array(response.buffer);
+  }
   /** A key or directory of the v2 store. `key` is a latin1 string. Check `isV2AuthEnabled` first. */
   v2Node(key: string): ReturnType<GrpcMember["store"]["keyspace"]["userNode"]> {
     return this.#member.store.keyspace.userNode(key);

@@ -18,6 +18,8 @@ export interface Filter {
   /** Matches a record whose keys or ranges include a key with this prefix. */
   readonly prefix?: ByteText | undefined;
   readonly isFailed?: boolean | undefined;
+  /** Omits successful reads, watches and searches. */
+  readonly omitsReads?: boolean;
   /** Matches the successful write that made this change. */
   readonly change?: Change | undefined;
 }
@@ -124,13 +126,19 @@ function parse(line: Buffer): Fields | null {
   }
 }
 
-function matches(record: Fields, { user, verb, prefix, isFailed, change }: Filter): boolean {
+function matches(record: Fields, filter: Filter): boolean {
+  const { user, verb, prefix, isFailed, omitsReads, change } = filter;
+  if (omitsReads === true && isSuccessfulRead(record)) return false;
   if (change !== undefined && !hasMade(record, change)) return false;
   if (user !== undefined && record["user"] !== user && record["claimed_user"] !== user)
     return false;
   if (verb !== undefined && record["verb"] !== verb) return false;
   if (isFailed !== undefined && isFailed !== ((record["code"] ?? "OK") !== "OK")) return false;
   return prefix === undefined || touches(record, prefix);
+}
+
+function isSuccessfulRead({ verb, method, code = "OK" }: Fields): boolean {
+  return code === "OK" && (verb === "read" || verb === "watch" || method === "GET /api/v1/audit");
 }
 
 const timeOf = (record: Fields): number => Date.parse(String(record["ts"]));

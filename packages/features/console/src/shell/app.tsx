@@ -41,12 +41,12 @@ function Frame() {
       <a class="skip-link" href="#main">
         Skip to content
       </a>
-      <header class="top-bar phone-only">
+      <header class="top-bar">
         <Button variant="ghost" icon={MenuIcon} label="Menu" onClick={() => setDrawerOpen(true)} />
         <Brand />
         <Button variant="ghost" icon={Search} label="Search" onClick={openPalette} />
       </header>
-      <div class="sidebar-slot wide-only">
+      <div class="sidebar-slot">
         <Sidebar connection={connection} />
       </div>
       {isDrawerOpen && <Drawer connection={connection} onClose={() => setDrawerOpen(false)} />}

@@ -89,9 +89,14 @@ describe("console shell", { skip: skipWithoutBrowser }, () => {
     await page.keyboard.press("Escape");
     await page.setViewportSize(DESKTOP);
     for (const title of allowed) await visit(page, title);
+    const token = await page.evaluate(() => sessionStorage.getItem(sessionStorage.key(0)!));
     await page.getByRole("button", { name: "Sign out" }).click();
     await page.getByRole("dialog", { name: "Sign in" }).waitFor();
     assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+    for (const { clientUrl } of fixture.cluster.members) {
+      const headers = { Authorization: `Bearer ${token}` };
+      assert.equal((await fetch(`${clientUrl}/api/v1/me`, { headers })).status, 401);
+    }
   });
 
   test("with auth, every page and an open edit survive the loss of the leader", async (t) => {

@@ -2,6 +2,7 @@ import { ArrowDown, ArrowUp } from "lucide";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { Icon } from "./icon.tsx";
+import { type ListView, type Order, Pager, pageOf } from "./list-view.tsx";
 
 export interface Column<Row> {
   readonly header: string;
@@ -25,27 +26,40 @@ export interface TableProps<Row> {
   isStacked?: boolean;
   /** Replaces the table if there are no rows. */
   empty?: ComponentChildren;
+  /** Shows one page of the sorted rows, and keeps the order in the URL. */
+  view?: ListView;
+  /** With `view`: `rows` is a page that the member has selected, from this many sorted rows. */
+  count?: number;
 }
 
 export function Table<Row>(props: TableProps<Row>) {
-  const [order, setOrder] = useState({ header: "", sign: 1 });
+  const { view, count } = props;
+  const [localOrder, setLocalOrder] = useState<Order>({ column: "", isDescending: false });
   if (props.rows.length === 0 && props.empty) return <>{props.empty}</>;
+  const order = view?.order ?? localOrder;
   const columns = props.columns.filter((column) => column !== false);
-  const sortBy = columns.find(({ header }) => header === order.header)?.sortBy;
-  const rows = sortBy
-    ? props.rows.toSorted((a, b) => order.sign * compare(sortBy(a), sortBy(b)))
-    : props.rows;
+  const sortBy = columns.find(({ header }) => header === order.column)?.sortBy;
+  const sign = order.isDescending ? -1 : 1;
+  const sorted =
+    sortBy && count === undefined
+      ? props.rows.toSorted((a, b) => sign * compare(sortBy(a), sortBy(b)))
+      : props.rows;
+  const rows = view && count === undefined ? pageOf(sorted, view) : sorted;
   const headerCell = (column: Column<Row>) => {
     const { header } = column;
-    const isSorted = header === order.header;
-    const direction = order.sign > 0 ? "ascending" : "descending";
-    const sort = () => setOrder({ header, sign: isSorted ? -order.sign : 1 });
+    const isSorted = header === order.column;
+    const direction = order.isDescending ? "descending" : "ascending";
+    const sort = () =>
+      (view?.setOrder ?? setLocalOrder)({
+        column: header,
+        isDescending: isSorted && !order.isDescending,
+      });
     return (
       <th scope="col" class={classOf(column)} aria-sort={isSorted ? direction : undefined}>
         {column.sortBy ? (
           <button type="button" onClick={sort}>
             {header}
-            {isSorted && <Icon icon={order.sign > 0 ? ArrowUp : ArrowDown} size={12} />}
+            {isSorted && <Icon icon={order.isDescending ? ArrowDown : ArrowUp} size={12} />}
           </button>
         ) : (
           <span class={column.isActions ? "sr-only" : undefined}>{header}</span>
@@ -53,7 +67,7 @@ export function Table<Row>(props: TableProps<Row>) {
       </th>
     );
   };
-  return (
+  const table = (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it
     <div class={props.isStacked ? "table stacked" : "table"} tabIndex={0}>
       <table aria-label={props.label}>
@@ -73,6 +87,13 @@ export function Table<Row>(props: TableProps<Row>) {
         </tbody>
       </table>
     </div>
+  );
+  if (view === undefined) return table;
+  return (
+    <>
+      {table}
+      <Pager label={props.label.toLowerCase()} view={view} count={count ?? props.rows.length} />
+    </>
   );
 }
 

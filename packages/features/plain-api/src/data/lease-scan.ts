@@ -3,10 +3,12 @@
  * a lease or a waiter that appears or disappears during the scan may be missing.
  */
 
+import { bytesToLatin1 } from "@kvorum/base";
 import {
   ALL_KEYS,
   type Calls,
   contains,
+  leaseText,
   linearize,
   openView,
   permittedParts,
@@ -14,16 +16,32 @@ import {
 import { isWaiter, waiterNames } from "@kvorum/locks";
 import type { KeyValue } from "@kvorum/proto/mvccpb";
 import { MAX_SAMPLE_ITEMS } from "../limits.ts";
+import { type LeaseTimes, MAX_TIMED_LEASES, readLeaseTimes } from "./lease-times.ts";
 
 /** Keys that a scan visits between yield points. */
 const STEP_KEYS = 256;
 
 const bytesOf = (key: string): Buffer => Buffer.from(key, "latin1");
 
-interface FoundLease {
+/** Selects one page of a list. */
+interface Selection {
+  /** Text that an item must contain, ignoring case. */
+  readonly search: string;
+  readonly offset: number;
+  readonly limit: number;
+}
+
+export interface LeaseSelection extends Selection {
+  /** Leases before this unsigned ID are counted, but not listed. */
+  readonly from: bigint;
+  readonly sort: "lease" | "ttl" | "keyCount";
+  readonly isDescending: boolean;
+}
+
+interface FoundLease extends LeaseTimes {
   readonly id: bigint;
   readonly keyCount: number;
-  /** At most MAX_SAMPLE_ITEMS of the keys, sorted. */
+  /** At most MAX_SAMPLE_ITEMS of the keys. Those that match the search come first. */
   readonly keys: readonly Buffer[];
 }
 
@@ -34,43 +52,84 @@ export interface LeasePage {
   readonly next: bigint | null;
 }
 
-/**
- * Returns the leases whose keys the caller may read, sorted by unsigned ID and starting at `from`.
- */
-export async function findLeases(calls: Calls, from: bigint, limit: number): Promise<LeasePage> {
+/** Returns a predicate for latin1 strings that hold UTF-8, or null if everything matches. */
+function matcherOf(search: string): ((bytes: string) => boolean) | null {
+  if (search === "") return null;
+  const needle = search.toLowerCase();
+  return (bytes) => bytesOf(bytes).toString().toLowerCase().includes(needle);
+}
+
+/** Returns a page of the leases whose keys the caller may read. Ties are sorted by unsigned ID. */
+export async function findLeases(calls: Calls, selection: LeaseSelection): Promise<LeasePage> {
+  const { from, sort, isDescending, offset, limit } = selection;
   const mayRead = await readPermission(calls);
+  const matches = matcherOf(selection.search);
   const { leases } = calls.host.replica;
-  function* isReadable(id: bigint): Generator<void, boolean> {
+  /** For each lease that matches by a key, the first such key. */
+  const matchingKeys = new Map<bigint, string>();
+  function* isSelected(id: bigint): Generator<void, boolean> {
+    let isMatch = matches?.(leaseText(id)!) ?? true;
     let visited = 0;
     for (const key of leases.attachedKeys(id)) {
+      if (isMatch && mayRead === null) break;
       if (mayRead?.(key) === false) return false;
+      if (!isMatch && matches!(key)) {
+        isMatch = true;
+        matchingKeys.set(id, key);
+      }
       if (++visited % STEP_KEYS === 0) yield;
     }
-    return true;
+    return isMatch;
   }
+  const first = new Smallest<bigint, bigint>(offset + limit + 1);
+  const rank = (id: bigint, value: number): void => {
+    const position = (BigInt(value) << 64n) | BigInt.asUintN(64, id);
+    first.obtain(isDescending ? -position : position, () => id);
+  };
+  const untimed: bigint[] = [];
   function* scan() {
-    const first = new Smallest<bigint, bigint>(limit + 1);
-    let count = 0;
+    let [visited, count] = [0, 0];
     for (const id of yield* leases.listInSteps()) {
       calls.throwIfCanceled();
-      if (mayRead !== null) yield;
-      if (mayRead !== null && !(yield* isReadable(id))) continue;
-      const position = BigInt.asUintN(64, id);
-      if (position >= BigInt.asUintN(64, from)) first.obtain(position, () => id);
-      if (++count % STEP_KEYS === 0) yield;
+      if (++visited % STEP_KEYS === 0 || mayRead !== null || matches !== null) yield;
+      if (!(yield* isSelected(id))) continue;
+      count++;
+      if (BigInt.asUintN(64, id) < BigInt.asUintN(64, from)) continue;
+      if (sort === "ttl") untimed.push(id);
+      else rank(id, sort === "lease" ? 0 : leases.keysCount(id));
     }
-    const ids = first.sorted().map(([, id]) => id);
-    return { leases: ids.slice(0, limit).map(describe), count, next: ids[limit] ?? null };
+    return count;
   }
-  function describe(id: bigint): FoundLease {
+  function* rankByTtl(ids: readonly bigint[], times: readonly LeaseTimes[]) {
+    for (const [index, { ttl }] of times.entries()) {
+      if (ttl >= 0) rank(ids[index]!, ttl);
+      if (index % STEP_KEYS === 0) yield;
+    }
+  }
+  function describe(id: bigint, times: LeaseTimes): FoundLease {
+    const match = matchingKeys.get(id);
     const keys: string[] = [];
     for (const key of leases.attachedKeys(id)) {
       // A key may have been attached since the lease was checked.
       if (mayRead?.(key) === false || keys.push(key) === MAX_SAMPLE_ITEMS) break;
     }
-    return { id, keyCount: leases.keysCount(id), keys: keys.sort().map(bytesOf) };
+    const sample = [...new Set([...(match === undefined ? [] : [match]), ...keys.sort()])];
+    const keyCount = leases.keysCount(id);
+    return { id, ...times, keyCount, keys: sample.slice(0, MAX_SAMPLE_ITEMS).map(bytesOf) };
   }
-  return await calls.host.runSliced(scan());
+  const count = await calls.host.runSliced(scan());
+  for (let start = 0; start < untimed.length; start += MAX_TIMED_LEASES) {
+    calls.throwIfCanceled();
+    const ids = untimed.slice(start, start + MAX_TIMED_LEASES);
+    await calls.host.runSliced(rankByTtl(ids, await readLeaseTimes(calls, ids)));
+  }
+  const ids = first
+    .sorted()
+    .slice(offset)
+    .map(([, id]) => id);
+  const times = await readLeaseTimes(calls, ids.slice(0, limit));
+  const page = times.flatMap((one, index) => (one.ttl < 0 ? [] : [describe(ids[index]!, one)]));
+  return { leases: page, count, next: ids[limit] ?? null };
 }
 
 interface FoundQueue<Participant> {
@@ -84,18 +143,24 @@ interface FoundQueue<Participant> {
 /**
  * Returns the queues whose keys the caller may read, sorted by name and starting at `from`. Only a key
  * that is named after its lease reveals a queue, but every waiter key of that queue is then listed.
+ * The search covers the keys, leases and values of the waiters.
  */
 export async function findQueues<Participant>(
   calls: Calls,
-  from: Buffer,
-  limit: number,
+  { from, search, offset, limit }: Selection & { readonly from: Buffer },
   convert: (entry: KeyValue) => Participant,
 ) {
   const mayRead = await readPermission(calls);
   const { replica } = calls.host;
   const start = from.toString("latin1");
   const newQueue = () => ({ count: 0, keys: new Smallest<number, Buffer>(1 + MAX_SAMPLE_ITEMS) });
-  const first = new Smallest<string, ReturnType<typeof newQueue>>(limit + 1);
+  const first = new Smallest<string, ReturnType<typeof newQueue>>(offset + limit + 1);
+  const matches = matcherOf(search);
+  function isMatch(id: bigint, key: string): boolean {
+    if (matches === null || matches(key) || matches(leaseText(id)!)) return true;
+    const value = replica.keys.read(bytesOf(key), replica.revision)?.value;
+    return value !== undefined && matches(bytesToLatin1(value));
+  }
   function* visitLeasedKeys(visitorOf: (id: bigint) => (key: string) => boolean) {
     let visited = 0;
     for (const id of yield* replica.leases.listInSteps()) {
@@ -113,12 +178,12 @@ export async function findQueues<Participant>(
       const suffixes = waiterNames(id).map((name) => `/${name}`);
       return (key) => {
         const isCandidate = suffixes.some((suffix) => key.endsWith(suffix));
-        if (isCandidate && nameOf(key) >= start && mayRead?.(key) !== false)
+        if (isCandidate && nameOf(key) >= start && mayRead?.(key) !== false && isMatch(id, key))
           first.obtain(nameOf(key), newQueue);
         return isCandidate;
       };
     });
-    const found = first.sorted();
+    const found = first.sorted().slice(offset);
     const byName = new Map(found);
     const addWaiter = (key: string): boolean => {
       const queue = key.includes("/") ? byName.get(nameOf(key)) : undefined;

@@ -31,11 +31,11 @@ export async function forwardCall<Response>(
   if (method === undefined) return await callMember(calls, member, call);
   const caller = await callerOf(calls);
   // A failed Status call shows that the member is unreachable before anything can have happened.
-  let result = await send(host, member, { method: "Status", body: EMPTY_BYTES, caller });
+  let result = await sendToPeer(host, member, { method: "Status", body: EMPTY_BYTES, caller });
   if (method !== "Status" && !(result instanceof PeerRequestError)) {
     calls.throwIfCanceled();
     const request = { method, body: call.encode({}), caller };
-    result = await send(host, member, request, {
+    result = await sendToPeer(host, member, request, {
       timeoutMs: FORWARDED_CALL_TIMEOUT_MS,
       signal: calls.signal,
     });
@@ -64,7 +64,7 @@ export async function revokeToken(host: ExtensionHost, token: string): Promise<p
       member.ID === replica.id
         ? (await replica.revokeToken(token)) === null
         : "response" in
-          (await send(host, member, { method: "RevokeToken", body: utf8ToBytes(token) })),
+          (await sendToPeer(host, member, { method: "RevokeToken", body: utf8ToBytes(token) })),
     ),
   );
   return members.filter((_, index) => !isRevoked[index]);
@@ -79,7 +79,8 @@ async function callerOf({
   return { user, auth: auth === "certificate" || auth === "token" ? auth : "basic" };
 }
 
-function send(
+/** Resolves with the error if the member is unreachable or lacks the method. */
+export function sendToPeer(
   host: ExtensionHost,
   member: pb.Member,
   request: MaintenanceRequest,

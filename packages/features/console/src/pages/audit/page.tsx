@@ -12,7 +12,7 @@ import { Card, PageHeader } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-import { type AuditRecord, columns } from "./records.tsx";
+import { type AuditRecord, columnsFor } from "./records.tsx";
 import "./audit.css";
 
 interface SearchResult {
@@ -43,14 +43,20 @@ export function Page() {
 }
 
 function Search() {
-  const { user, prefix, verb, failed, key, revision, cursor } = route.value.params;
-  const filter = { user, prefix, verb, failed, key, revision };
+  const { user, prefix, verb, failed, key, revision, cursor, reads } = route.value.params;
+  const filter = { user, prefix, verb, failed, key, revision, reads };
+  // The console's own reads and watches would fill every page.
+  const showsReads = reads === "true" || verb === "read" || verb === "watch";
   const result = useResource(
     async (signal) => {
       if (user || prefix) await sleep(TYPING_DELAY_MS, signal);
-      return await get<SearchResult>("audit", { ...filter, cursor, limit: PAGE_RECORDS }, signal);
+      return await get<SearchResult>(
+        "audit",
+        { ...filter, reads: showsReads, cursor, limit: PAGE_RECORDS },
+        signal,
+      );
     },
-    [user, prefix, verb, failed, key, revision, cursor],
+    [user, prefix, verb, failed, key, revision, cursor, reads],
   );
   const set = (name: string) => (value: string) =>
     setParams({ [name]: value || undefined, cursor: undefined });
@@ -75,6 +81,12 @@ function Search() {
           label="Only failed requests"
           value={failed === "true"}
           onValue={(isOn) => set("failed")(isOn ? "true" : "")}
+        />
+        <Checkbox
+          label="Include successful reads and watches"
+          value={showsReads}
+          disabled={verb === "read" || verb === "watch"}
+          onValue={(isOn) => set("reads")(isOn ? "true" : "")}
         />
       </div>
       {revision !== undefined && (
@@ -106,11 +118,11 @@ function Search() {
               isStacked
               rows={records}
               rowKey={({ ts, seq }) => `${ts} ${seq}`}
-              columns={columns}
+              columns={columnsFor({ key, prefix })}
               empty={
                 <EmptyState icon={ScrollText} title="No matching records">
                   {next === null
-                    ? "Reads are logged only if the policy selects them."
+                    ? "Other members have their own logs, so open their consoles too. Reads appear only if you include them, and if the policy logs them."
                     : "Older records have not been searched yet."}
                 </EmptyState>
               }

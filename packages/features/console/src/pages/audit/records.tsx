@@ -1,7 +1,7 @@
 /** Displays audit records. docs/reference/audit.md describes their fields. */
 
 import { fromBase64 } from "@kvorum/key-formats/bytes";
-import { prefixEnd } from "../../text/bytes.ts";
+import { compareKeys, prefixEnd } from "../../text/bytes.ts";
 import { formatCount } from "../../text/format.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
@@ -15,6 +15,7 @@ interface Keys {
   readonly range_end_base64?: string;
   readonly count?: number;
   readonly ops?: readonly Keys[];
+  readonly failure_ops?: readonly Keys[];
 }
 
 export interface AuditRecord extends Keys {
@@ -26,6 +27,7 @@ export interface AuditRecord extends Keys {
   readonly claimed_user?: string;
   readonly remote?: string;
   readonly target?: string;
+  readonly params?: { readonly [name: string]: unknown };
   readonly lease?: string;
   readonly code?: string;
   readonly denied?: boolean;
@@ -34,9 +36,27 @@ export interface AuditRecord extends Keys {
 
 const SHOWN_OPERATIONS = 3;
 
+/** The key or the prefix that the user searches for. */
+interface Sought {
+  readonly key?: string | undefined;
+  readonly prefix?: string | undefined;
+}
+
+const rangeOf = (keys: Keys) => ({
+  key: keys.key ?? fromBase64(keys.key_base64 ?? ""),
+  end: keys.range_end ?? fromBase64(keys.range_end_base64 ?? ""),
+});
+
+function isSought(operation: Keys, sought: Sought): boolean {
+  const { key, end } = rangeOf(operation);
+  const start = sought.key ?? sought.prefix;
+  if (start === undefined) return false;
+  if (sought.key === undefined ? key.startsWith(start) : key === start) return true;
+  return compareKeys(key, start) < 0 && (end === "\0" || compareKeys(end, start) > 0);
+}
+
 function keysText(keys: Keys): string {
-  const key = keys.key ?? fromBase64(keys.key_base64 ?? "");
-  const end = keys.range_end ?? fromBase64(keys.range_end_base64 ?? "");
+  const { key, end } = rangeOf(keys);
   const range =
     end === ""
       ? ""
@@ -52,10 +72,16 @@ function keysText(keys: Keys): string {
 const flatten = (ops: readonly Keys[] = []): Keys[] =>
   ops.flatMap((one) => (one.ops ? flatten(one.ops) : one));
 
-function subjectText(record: AuditRecord): string {
-  const ops = flatten(record.ops);
+/** The operations that match the search come first, so that they are never omitted. */
+function subjectText(record: AuditRecord, sought: Sought): string {
+  const ops = [...flatten(record.ops), ...flatten(record.failure_ops)].toSorted(
+    (a, b) => Number(isSought(b, sought)) - Number(isSought(a, sought)),
+  );
   const parts = [
     record.target,
+    ...Object.entries(record.params ?? {}).map(
+      ([name, value]) => `${name.replaceAll("_", " ")} ${String(value)}`,
+    ),
     keysText(record),
     ...ops.slice(0, SHOWN_OPERATIONS).map((one) => `${one.op} ${keysText(one)}`),
     ops.length > SHOWN_OPERATIONS && `${ops.length - SHOWN_OPERATIONS} more`,
@@ -96,7 +122,7 @@ function Result({ record: { code, denied, outcome } }: { record: AuditRecord }) 
   return <Badge tone={code === "OK" ? "success" : "warning"}>{text}</Badge>;
 }
 
-export const columns: readonly Column<AuditRecord>[] = [
+export const columnsFor = (sought: Sought): readonly Column<AuditRecord>[] => [
   {
     header: "Time (UTC)",
     cell: ({ ts }) => (
@@ -111,7 +137,7 @@ export const columns: readonly Column<AuditRecord>[] = [
     header: "Subject",
     cell: (record) => (
       <span class="mono">
-        <SafeText text={subjectText(record)} maxLength={300} />
+        <SafeText text={subjectText(record, sought)} maxLength={300} />
       </span>
     ),
   },

@@ -48,6 +48,12 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
     const rows = page.getByRole("table", { name: "Audit records" }).getByRole("row");
     await page.getByRole("button", { name: "Older records" }).click();
     await rows.filter({ hasText: "AuthEnable" }).waitFor();
+    await rows.filter({ hasText: /UserGrantRole\s*alice; role alice/ }).waitFor();
+    await fixture.put({ "many/1": "", "many/2": "", "many/3": "", "many/4": "", "many/5": "" });
+    await (await fixture.fetch("GET", "changes?prefix=many/&wait=1s")).text();
+    await page.getByLabel("Key prefix").fill("many/5");
+    await rows.filter({ hasText: /put many\/5; put many\/1; put many\/2; 2 more/ }).waitFor();
+    assert.equal(await rows.filter({ hasText: "Watch" }).count(), 0);
     await page.getByLabel("Key prefix").fill("app/");
     await rows.filter({ hasText: /alice.*app\/ \(prefix\), 2 keys/ }).waitFor();
     await rows.filter({ hasText: "put app/<img src=x onerror=alert(1)>" }).waitFor();
@@ -56,7 +62,7 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
     await page.getByLabel("Only failed requests").check();
     await rows.filter({ hasText: /alice.*all keys.*Denied/ }).waitFor();
     await page.getByLabel("User", { exact: true }).fill("nobody");
-    await page.getByText("No matching records").waitFor();
+    await page.getByText("Other members have their own logs").waitFor();
     await page.getByLabel("Key prefix").fill("");
     await page.getByLabel("User", { exact: true }).fill("alice");
     await rows.filter({ hasText: /GET \/api\/v1\/doctor.*Denied/ }).waitFor();

@@ -1,7 +1,8 @@
 import { RefreshCw, SearchX, Timer, Trash2 } from "lucide";
-import { href } from "../../navigation/router.ts";
+import { href, route } from "../../navigation/router.ts";
 import { formatCount } from "../../text/format.ts";
 import { Meter } from "../../ui/layout.tsx";
+import { ListFilter, listView } from "../../ui/list-view.tsx";
 import { Menu } from "../../ui/menu.tsx";
 import { EmptyState, Loaded } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
@@ -14,13 +15,17 @@ import {
   revoke,
   seconds,
 } from "./lease-dialogs.tsx";
-import { usePaging } from "./paging.tsx";
+import { useListing } from "./listing.ts";
 
 interface Listing {
   readonly details: readonly Lease[];
   readonly count: number;
-  readonly cursor: string | null;
 }
+
+const SORTED_FIELDS = new Map([
+  ["Time left", "ttl"],
+  ["Keys", "keyCount"],
+]);
 
 /**
  * If less than this fraction of the TTL remains, renewals have stopped, because clients renew after
@@ -29,9 +34,14 @@ interface Listing {
 const EXPIRING_SHARE = 0.25;
 
 export function LeaseList() {
-  const { resource, needle, matches, search, pager } = usePaging<Listing>("leases", {
+  const view = listView();
+  const { needle, order } = view;
+  const query = {
     details: true,
-  });
+    sort: SORTED_FIELDS.get(order.column),
+    descending: order.isDescending,
+  };
+  const resource = useListing<Listing>("leases", view, query, ({ count }) => count);
   const open = LEASE_ID.test(needle) && (
     <a class="button" href={href("leases", { lease: needle })}>
       Open lease {needle}
@@ -39,7 +49,7 @@ export function LeaseList() {
   );
   const empty = needle ? (
     <EmptyState icon={SearchX} title="No matching leases" actions={open}>
-      The filter applies to the IDs and to the first keys of each lease.
+      The filter applies to the IDs and keys of all leases.
     </EmptyState>
   ) : (
     <EmptyState icon={Timer} title="No leases">
@@ -50,14 +60,16 @@ export function LeaseList() {
   return (
     <>
       <div class="row">
-        {search}
+        <ListFilter />
         {resource.data && <span class="muted">{formatCount(resource.data.count, "lease")}</span>}
       </div>
       <Loaded resource={resource}>
-        {({ details }) => (
+        {({ details, count }) => (
           <Table
             label="Leases"
-            rows={details.filter(({ lease, keys }) => matches([lease, ...keys]))}
+            rows={details}
+            view={view}
+            count={count}
             rowKey={({ lease }) => lease}
             empty={empty}
             columns={[
@@ -66,7 +78,10 @@ export function LeaseList() {
                 sortBy: ({ lease }) => lease,
                 cell: (row) => (
                   <>
-                    <a class="mono" href={href("leases", { lease: row.lease })}>
+                    <a
+                      class="mono"
+                      href={href("leases", { ...route.value.params, lease: row.lease })}
+                    >
                       {row.lease}
                     </a>
                     <div class="muted small phone-only">{formatCount(row.keyCount, "key")}</div>
@@ -111,7 +126,6 @@ export function LeaseList() {
           />
         )}
       </Loaded>
-      {pager}
     </>
   );
 }

@@ -5,6 +5,7 @@ import { useCommands } from "../../navigation/commands.ts";
 import { route, setParams } from "../../navigation/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { PageHeader } from "../../ui/layout.tsx";
+import { NO_POSITION } from "../../ui/list-view.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
 import { grant, LeaseDialog } from "./lease-dialogs.tsx";
 import { LeaseList } from "./lease-list.tsx";
@@ -33,7 +34,7 @@ export function Page() {
           { id: "locks", title: "Locks and elections" },
         ]}
         selected={tab === "locks" ? tab : "leases"}
-        onSelect={(id) => setParams({ tab: id })}
+        onSelect={(id) => setParams({ ...NO_POSITION, tab: id })}
       />
       {tab === "locks" ? <QueueList /> : <LeaseList />}
       {lease && <LeaseDialog key={lease} id={lease} />}

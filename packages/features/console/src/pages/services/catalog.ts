@@ -12,9 +12,6 @@ export interface ServiceList {
 
 export const REFRESH_MS = 2000;
 
-/** Lists are truncated to this many rows. The user can find the remaining rows with the filter. */
-export const MAX_ROWS = 200;
-
 /**
  * Encodes a name as one URL path segment. Slashes are escaped, because the ID of a plain listing
  * may contain them.
@@ -26,9 +23,9 @@ export const servicePath = (service: string): string => `services/${segment(serv
 export const instancePath = ({ service, id }: InstanceReport): string =>
   `${servicePath(service)}/${segment(id)}`;
 
-export function matches(filter: string, texts: readonly string[]): boolean {
-  return texts.some((text) => text.toLowerCase().includes(filter.trim().toLowerCase()));
-}
+/** The state that a badge shows. */
+export const shownState = ({ state, drain }: { state: HealthState; drain: Drain | null }) =>
+  drain === null ? state : "drained";
 
 /** Returns a sort key that puts items that need attention first. */
 export function severity({ state, drain }: { state: HealthState; drain: Drain | null }): number {

@@ -2,11 +2,12 @@ import type { NodeReport } from "@kvorum/catalog";
 import { Server } from "lucide";
 import { usePolled } from "../../api/hooks.ts";
 import { Card } from "../../ui/layout.tsx";
+import { listView } from "../../ui/list-view.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-import { MAX_ROWS, matches, REFRESH_MS, severity } from "./catalog.ts";
-import { MoreRows, Reasons, StateBadge } from "./parts.tsx";
+import { REFRESH_MS, severity, shownState } from "./catalog.ts";
+import { Reasons, StateBadge } from "./parts.tsx";
 import { NodeAction } from "./service-dialogs.tsx";
 
 function reasonsOf(node: NodeReport): string[] {
@@ -16,7 +17,8 @@ function reasonsOf(node: NodeReport): string[] {
   return node.drain?.reason ? [`drained: ${node.drain.reason}`, ...failing] : failing;
 }
 
-export function NodeList({ filter }: { filter: string }) {
+export function NodeList() {
+  const view = listView();
   const nodes = usePolled<{ nodes: NodeReport[] }>("nodes", { stale: true }, REFRESH_MS);
   const name = (node: NodeReport) => (
     <>
@@ -27,7 +29,7 @@ export function NodeList({ filter }: { filter: string }) {
   const action = (node: NodeReport) => <NodeAction node={node} onDone={nodes.reload} />;
   const table = (all: readonly NodeReport[]) => {
     const rows = all
-      .filter((node) => matches(filter, [node.name, node.address]))
+      .filter((node) => view.matches([node.name, node.address, shownState(node)]))
       .toSorted((a, b) => severity(a) - severity(b));
     const empty = (
       <EmptyState
@@ -38,38 +40,36 @@ export function NodeList({ filter }: { filter: string }) {
       </EmptyState>
     );
     return (
-      <>
-        <Card>
-          <Table<NodeReport>
-            label="Nodes"
-            rows={rows.slice(0, MAX_ROWS)}
-            rowKey={(node) => node.name}
-            empty={empty}
-            columns={[
-              { header: "Node", cell: name, sortBy: (node) => node.name },
-              { header: "State", cell: (node) => <StateBadge {...node} />, sortBy: severity },
-              {
-                header: "Address",
-                cell: (node) => <SafeText text={node.address} />,
-                isSecondary: true,
-              },
-              {
-                header: "Agent",
-                cell: (node) => (node.hasAgent ? "Running" : "None"),
-                isSecondary: true,
-              },
-              {
-                header: "Instances",
-                cell: (node) => node.instances,
-                align: "right",
-                isSecondary: true,
-              },
-              { header: "Actions", cell: action, isActions: true },
-            ]}
-          />
-        </Card>
-        <MoreRows count={rows.length} />
-      </>
+      <Card>
+        <Table<NodeReport>
+          label="Nodes"
+          rows={rows}
+          view={view}
+          rowKey={(node) => node.name}
+          empty={empty}
+          columns={[
+            { header: "Node", cell: name, sortBy: (node) => node.name },
+            { header: "State", cell: (node) => <StateBadge {...node} />, sortBy: severity },
+            {
+              header: "Address",
+              cell: (node) => <SafeText text={node.address} />,
+              isSecondary: true,
+            },
+            {
+              header: "Agent",
+              cell: (node) => (node.hasAgent ? "Running" : "None"),
+              isSecondary: true,
+            },
+            {
+              header: "Instances",
+              cell: (node) => node.instances,
+              align: "right",
+              isSecondary: true,
+            },
+            { header: "Actions", cell: action, isActions: true },
+          ]}
+        />
+      </Card>
     );
   };
   return <Loaded resource={nodes}>{(data) => table(data.nodes)}</Loaded>;

@@ -7,9 +7,10 @@ import { Network } from "lucide";
 import { usePolled } from "../../api/hooks.ts";
 import { me } from "../../api/session.ts";
 import { route, setParams } from "../../navigation/router.ts";
-import { SearchField, SelectField } from "../../ui/fields.tsx";
+import { SelectField } from "../../ui/fields.tsx";
 import { FileKeys } from "../../ui/file-keys.tsx";
 import { Card, PageHeader } from "../../ui/layout.tsx";
+import { ListFilter, NO_POSITION } from "../../ui/list-view.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
@@ -40,7 +41,7 @@ export function Page() {
 }
 
 function Overview() {
-  const { datacenter, tab, filter = "" } = route.value.params;
+  const { datacenter, tab } = route.value.params;
   const resource = usePolled<Services>("services", { datacenter, stale: true }, REFRESH_MS);
   const { datacenters = [], warnings = [], services } = resource.data ?? {};
   const showsNodes = tab === "nodes" && datacenter === undefined;
@@ -65,11 +66,7 @@ function Overview() {
                 onValue={(value) => setParams({ datacenter: value || undefined })}
               />
             )}
-            <SearchField
-              label="Filter"
-              value={filter}
-              onValue={(value) => setParams({ filter: value || undefined })}
-            />
+            <ListFilter />
           </div>
         }
       />
@@ -85,15 +82,13 @@ function Overview() {
           datacenter === undefined && { id: "nodes", title: "Nodes" },
         ]}
         selected={showsNodes ? "nodes" : "services"}
-        onSelect={(id) => setParams({ tab: id === "nodes" ? id : undefined })}
+        onSelect={(id) => setParams({ ...NO_POSITION, tab: id === "nodes" ? id : undefined })}
       />
       {showsNodes ? (
-        <NodeList filter={filter} />
+        <NodeList />
       ) : (
         <Loaded resource={resource}>
-          {(data) => (
-            <ServiceList services={data.services} datacenter={datacenter} filter={filter} />
-          )}
+          {(data) => <ServiceList services={data.services} datacenter={datacenter} />}
         </Loaded>
       )}
     </>

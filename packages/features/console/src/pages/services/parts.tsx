@@ -1,11 +1,11 @@
 /** The components that the views of this page share. */
 
 import type { CheckStatus, Drain, HealthState } from "@kvorum/catalog";
-import { formatDuration, formatNumber } from "../../text/format.ts";
+import { formatDuration } from "../../text/format.ts";
 import { Badge, type Tone } from "../../ui/badge.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { Table } from "../../ui/table.tsx";
-import { MAX_ROWS } from "./catalog.ts";
+import { shownState } from "./catalog.ts";
 
 export const TONES: Readonly<Record<HealthState | "drained", Tone>> = {
   passing: "success",
@@ -15,7 +15,7 @@ export const TONES: Readonly<Record<HealthState | "drained", Tone>> = {
 };
 
 export function StateBadge({ state, drain = null }: { state: HealthState; drain?: Drain | null }) {
-  const shown = drain === null ? state : "drained";
+  const shown = shownState({ state, drain });
   return (
     <Badge tone={TONES[shown]} hasDot>
       {shown}
@@ -66,15 +66,5 @@ export function Checks({ checks }: { checks: readonly CheckStatus[] }) {
         },
       ]}
     />
-  );
-}
-
-export function MoreRows({ count }: { count: number }) {
-  if (count <= MAX_ROWS) return null;
-  return (
-    <p class="muted small">
-      Showing {MAX_ROWS} of {formatNumber(count)}, unhealthy ones first. Use the filter to find
-      others.
-    </p>
   );
 }

@@ -4,11 +4,11 @@ import { href } from "../../navigation/router.ts";
 import { formatNumber } from "../../text/format.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Card } from "../../ui/layout.tsx";
+import { listView } from "../../ui/list-view.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-import { MAX_ROWS, matches } from "./catalog.ts";
-import { MoreRows, Reasons, Tags, TONES } from "./parts.tsx";
+import { Reasons, Tags, TONES } from "./parts.tsx";
 
 const STATES = ["passing", "warning", "critical", "drained"] as const;
 
@@ -20,11 +20,13 @@ function severityOf({ listed, critical, warning }: ServiceReport): number {
 export function ServiceList(props: {
   services: readonly ServiceReport[];
   datacenter: string | undefined;
-  filter: string;
 }) {
-  const { services, datacenter, filter } = props;
+  const { services, datacenter } = props;
+  const view = listView();
   const rows = services
-    .filter(({ name, tags }) => matches(filter, [name, ...tags]))
+    .filter((one) =>
+      view.matches([one.name, ...one.tags, ...STATES.filter((state) => one[state] > 0)]),
+    )
     .toSorted((a, b) => severityOf(a) - severityOf(b));
   const name = (service: ServiceReport) => (
     <>
@@ -57,27 +59,25 @@ export function ServiceList(props: {
       </EmptyState>
     );
   return (
-    <>
-      <Card>
-        <Table
-          label="Services"
-          rows={rows.slice(0, MAX_ROWS)}
-          rowKey={(service) => service.name}
-          empty={empty}
-          columns={[
-            { header: "Service", cell: name, sortBy: (service) => service.name },
-            { header: "Health", cell: health, sortBy: severityOf },
-            {
-              header: "Listed",
-              cell: listed,
-              sortBy: (service) => service.listed,
-              isSecondary: true,
-            },
-            { header: "Tags", cell: ({ tags }) => <Tags tags={tags} />, isSecondary: true },
-          ]}
-        />
-      </Card>
-      <MoreRows count={rows.length} />
-    </>
+    <Card>
+      <Table
+        label="Services"
+        rows={rows}
+        view={view}
+        rowKey={(service) => service.name}
+        empty={empty}
+        columns={[
+          { header: "Service", cell: name, sortBy: (service) => service.name },
+          { header: "Health", cell: health, sortBy: severityOf },
+          {
+            header: "Listed",
+            cell: listed,
+            sortBy: (service) => service.listed,
+            isSecondary: true,
+          },
+          { header: "Tags", cell: ({ tags }) => <Tags tags={tags} />, isSecondary: true },
+        ]}
+      />
+    </Card>
   );
 }

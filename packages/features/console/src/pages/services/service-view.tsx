@@ -4,21 +4,22 @@ import type { InstanceReport } from "@kvorum/catalog";
 import { Network } from "lucide";
 import { usePolled } from "../../api/hooks.ts";
 import { canWritePrefix } from "../../api/session.ts";
-import { href, route, setParams } from "../../navigation/router.ts";
+import { href, route } from "../../navigation/router.ts";
 import { formatCount, formatNumber } from "../../text/format.ts";
 import { visible } from "../../text/visible.ts";
-import { SearchField } from "../../ui/fields.tsx";
 import { Card, PageHeader } from "../../ui/layout.tsx";
+import { ListFilter, listView } from "../../ui/list-view.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-import { MAX_ROWS, matches, REFRESH_MS, servicePath, severity } from "./catalog.ts";
+import { REFRESH_MS, servicePath, severity, shownState } from "./catalog.ts";
 import { Details } from "./instance-details.tsx";
-import { MoreRows, Reasons, StateBadge, Tags } from "./parts.tsx";
+import { Reasons, StateBadge, Tags } from "./parts.tsx";
 import { InstanceActions } from "./service-dialogs.tsx";
 
 export function ServiceView({ service }: { service: string }) {
-  const { datacenter, id, filter = "" } = route.value.params;
+  const { datacenter, id } = route.value.params;
+  const view = listView();
   const resource = usePolled<{ instances: InstanceReport[] }>(
     servicePath(service),
     { datacenter, stale: true },
@@ -28,7 +29,7 @@ export function ServiceView({ service }: { service: string }) {
   const listed = instances.filter((one) => one.listed).length;
   const selected = instances.find((one) => one.id === id);
   const rows = instances
-    .filter((one) => matches(filter, [one.id, one.address, one.node, ...one.tags]))
+    .filter((one) => view.matches([one.id, one.address, one.node, shownState(one), ...one.tags]))
     .toSorted((a, b) => severity(a) - severity(b));
   const title = (
     <>
@@ -66,13 +67,7 @@ export function ServiceView({ service }: { service: string }) {
         description={
           resource.data && `${summary}${datacenter ? ` in ${visible(datacenter)}` : ""}.`
         }
-        actions={
-          <SearchField
-            label="Filter instances"
-            value={filter}
-            onValue={(value) => setParams({ filter: value || undefined })}
-          />
-        }
+        actions={<ListFilter label="Filter instances" />}
       />
       {instances.length > 0 && listed === 0 && (
         <Notice tone="danger" title="No instance is listed">
@@ -84,7 +79,8 @@ export function ServiceView({ service }: { service: string }) {
           <Card>
             <Table<InstanceReport>
               label="Instances"
-              rows={rows.slice(0, MAX_ROWS)}
+              rows={rows}
+              view={view}
               rowKey={(one) => one.id}
               empty={<EmptyState icon={Network} title={emptyTitle} />}
               columns={[
@@ -100,7 +96,6 @@ export function ServiceView({ service }: { service: string }) {
           </Card>
         )}
       </Loaded>
-      <MoreRows count={rows.length} />
       {selected && <Details instance={selected} />}
     </>
   );

@@ -5,7 +5,7 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
 import type { Page } from "playwright-core";
-import { DESKTOP, openTab, PHONE, settled, skipWithoutBrowser } from "../browser.ts";
+import { DESKTOP, openTab, settled, skipWithoutBrowser, WIDTHS } from "../browser.ts";
 import { ConsoleCluster, ROOT } from "../console-cluster.ts";
 import { CATALOG_FLAGS, loadSampleCatalog } from "../sample-catalog.ts";
 import { loadSampleData } from "./sample-data.ts";
@@ -13,7 +13,7 @@ import { type View, views } from "./views.ts";
 
 const USAGE = `usage: npm run screenshots [-- [--all DIRECTORY] [VIEW]...]
 
-Regenerates docs/images. With --all, writes each view at desktop and phone width in both themes instead.
+Regenerates docs/images. With --all, writes each view at four widths in both themes instead.
 Views: ${views.map(({ name }) => name).join(", ")}`;
 
 const options = { all: { type: "string" }, help: { type: "boolean" } } as const;
@@ -60,14 +60,15 @@ async function captureForDocs(view: View): Promise<void> {
 }
 
 async function captureVariants(view: View): Promise<void> {
-  for (const [size, viewport] of Object.entries({ desktop: DESKTOP, phone: PHONE })) {
-    await withView(view, viewport, async (page) => {
+  await withView(view, DESKTOP, async (page) => {
+    for (const width of WIDTHS) {
+      await page.setViewportSize({ ...DESKTOP, width });
       for (const colorScheme of ["light", "dark"] as const) {
         await page.emulateMedia({ colorScheme });
-        await page.screenshot({ path: join(folder, `${view.name}-${size}-${colorScheme}.png`) });
+        await page.screenshot({ path: join(folder, `${view.name}-${width}-${colorScheme}.png`) });
       }
-    });
-  }
+    }
+  });
 }
 
 try {

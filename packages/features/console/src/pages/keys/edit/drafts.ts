@@ -20,6 +20,17 @@ export function setDraft(key: string, draft: Draft | null): void {
   drafts.value = next;
 }
 
+/**
+ * Closes the draft of a saved entry, and returns true. If the user has typed more during the save,
+ * the draft continues from that entry instead.
+ */
+export function finishDraft(saved: FullEntry): boolean {
+  const input = drafts.peek().get(saved.key)?.input;
+  const isFinished = input === undefined || valueOfInput(input) === bareValue(saved);
+  setDraft(saved.key, isFinished ? null : { base: saved, input });
+  return isFinished;
+}
+
 addEventListener("beforeunload", (event) => {
   const isChanged = ({ base, input }: Draft) => valueOfInput(input) !== bareValue(base);
   if ([...drafts.value.values()].some(isChanged)) event.preventDefault();

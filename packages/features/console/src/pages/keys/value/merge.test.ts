@@ -46,3 +46,35 @@ test("a merge contains each side's edits at their own positions", async () => {
   await fc.assert(property, { seed: 1, numRuns: 2000 });
   assert.ok(merges > 1000, `${merges} merges`);
 });
+
+test("one line of JSON merges by field, and keeps its spacing and digits", () => {
+  const json = (a: string, b: string) =>
+    `{"a": ${a}, "b": ${b},"id":12345678901234567890,"s":"x,\\"{", "e": { } }\n`;
+  assert.equal(merge(json("1", "2"), json("1.50", "2"), json("1", "[3]")), json("1.50", "[3]"));
+  assert.equal(merge(json("1", "2"), json("3", "2"), json("4", "2")), null);
+  assert.equal(merge('{"a":1,"b":2}', '{"x":1,"a":1,"b":2}', '{"a":1,"b":2,"x":2}'), null);
+  assert.equal(merge('{"a":1,"b":2}', '{"a":1}', '{"a":1,"b":3}'), null);
+  assert.equal(merge('{"a":{"x":1},"b":2}', '{"b":2}', '{"a":{"x":5},"b":2}'), null);
+});
+
+test("a merge of JSON applies both sides' changes to the right fields", async () => {
+  const side = fc.constantFrom("mine", "theirs", "");
+  const field = fc.record({ side, isDeleted: fc.boolean() });
+  const objects = fc.array(fc.array(field, { maxLength: 3 }), { maxLength: 4 });
+  const property = fc.property(objects, (groups) => {
+    const editedBy = (...sides: string[]) => {
+      const entries = (fields: (typeof groups)[number]) =>
+        fields.flatMap(({ side, isDeleted }, i) =>
+          !sides.includes(side) ? [[`f${i}`, 0]] : isDeleted ? [] : [[`f${i}`, side]],
+        );
+      return JSON.stringify(
+        Object.fromEntries(
+          groups.map((fields, i) => [`g${i}`, Object.fromEntries(entries(fields))]),
+        ),
+      );
+    };
+    const merged = merge(editedBy(), editedBy("mine"), editedBy("theirs"));
+    if (merged !== null) assert.equal(merged, editedBy("mine", "theirs"));
+  });
+  await fc.assert(property, { seed: 1, numRuns: 3000 });
+});

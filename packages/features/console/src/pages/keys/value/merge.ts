@@ -1,7 +1,7 @@
-/** Merges two edits of a value line by line. */
+/** Merges two edits of a value line by line, or field by field if it is one line of JSON. */
 
 import { diffArrays } from "diff";
-import { isBinary } from "./formats.ts";
+import { detectFormat, isBinary, jsonError } from "./formats.ts";
 import { MAX_EDITS } from "./line-diff.ts";
 
 /** Replaces the lines of the base from `from` (inclusive) to `to` (exclusive). */
@@ -17,7 +17,23 @@ interface Edit {
  */
 export function merge(base: string, mine: string, theirs: string): string | null {
   if ([base, mine, theirs].some(isBinary)) return null;
-  const versions = [base, mine, theirs].map((text) => text.match(/[^\n]*\n|[^\n]+/g) ?? []);
+  const texts = [base, mine, theirs];
+  if (base.trim().includes("\n") || texts.some((text) => detectFormat("", text) !== "json"))
+    return mergeVersions(texts.map((text) => text.match(/[^\n]*\n|[^\n]+/g) ?? []));
+  const merged = mergeVersions(texts.map(jsonParts));
+  if (merged === null || jsonError(merged) !== null) return null;
+  // Both sides may have added a field with the same name. Parsing drops one of them.
+  const hasDuplicate =
+    jsonParts(JSON.stringify(JSON.parse(merged))).length !== jsonParts(merged).length;
+  return hasDuplicate ? null : merged;
+}
+
+/** Splits JSON into brackets, commas, and the fields and elements between them. No character is lost. */
+function jsonParts(json: string): string[] {
+  return json.match(/\s*[{}[\],]\s*|(?:"[^"\\]*(?:\\.[^"\\]*)*"|[^{}[\],"]+)+/g) ?? [];
+}
+
+function mergeVersions(versions: string[][]): string | null {
   // Among repeated lines, an edit has several possible positions. A comparison from the start finds
   // the last one, and a comparison from the end finds the first. Both must have the same result.
   const forward = mergeLines(versions)?.join("");

@@ -1,0 +1,29 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { skipWithoutBrowser } from "../../../testing/browser.ts";
+import { ConsoleCluster } from "../../../testing/console-cluster.ts";
+
+describe("the value editor", { skip: skipWithoutBrowser }, () => {
+  const fixture = ConsoleCluster.forSuite();
+
+  test("keeps the text that is typed during a save, and saves it without a conflict", async (t) => {
+    await fixture.put({ note: "one" });
+    const page = await fixture.open(t, "keys?key=note");
+    await page.getByRole("button", { name: "Edit" }).click();
+    await page.locator(".editable .cm-content").press("End");
+    await page.keyboard.type(" two");
+    await page.route(
+      ({ pathname }) => pathname.endsWith("/api/v1/keys"),
+      async (route) => {
+        if (route.request().postData() === "one two") await page.keyboard.type(" three");
+        await route.continue();
+      },
+    );
+    await page.keyboard.press("Control+s");
+    await page.getByText("Your later changes are not saved yet").waitFor();
+    await page.keyboard.type(" four");
+    await page.keyboard.press("Control+s");
+    await page.getByRole("button", { name: "Edit" }).waitFor();
+    assert.equal(await (await fixture.fetch("GET", "keys/note")).text(), "one two three four");
+  });
+});
