@@ -53,7 +53,8 @@ export function registerKv(routes: GrpcRoutes, options: KvOptions): void {
       } finally {
         cache.finish(read, response);
       }
-      call.respond(response);
+      // Unlike `respond`, this does not copy a large response.
+      call.respondJoined(EMPTY_BYTES, response);
     });
   });
 

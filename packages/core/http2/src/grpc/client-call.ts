@@ -17,8 +17,8 @@ import { nonGrpcFailure, parseResponseHead, type ResponseHead } from "./response
 import { GrpcStatus, quoted } from "./status.ts";
 
 export interface CallListener {
-  /** Receives one message. The view is valid only during this callback. */
-  onMessage(message: Uint8Array): void;
+  /** Receives one message. Unless `isOwned` is true, the view is valid only during this callback. */
+  onMessage(message: Uint8Array, isOwned: boolean): void;
   /**
    * Reports completion, with null for status OK. Called exactly once, even if the call never
    * started.
@@ -243,6 +243,10 @@ export class ClientCall extends Http2Stream implements MessageSink {
     if (endStream && this.isOpen) this.#endedWithoutStatus();
   }
 
+  get trustsLength(): boolean {
+    return true;
+  }
+
   get maxMessageBytes(): number {
     return this.#http.limits.maxReceiveMessageBytes;
   }
@@ -258,7 +262,7 @@ export class ClientCall extends Http2Stream implements MessageSink {
     }
   }
 
-  onFramedMessage(view: Uint8Array, isCompressed: boolean): boolean {
+  onFramedMessage(view: Uint8Array, isCompressed: boolean, isOwned: boolean): boolean {
     let message = view;
     if (isCompressed) {
       const inflated = this.#inflate(view);
@@ -268,7 +272,7 @@ export class ClientCall extends Http2Stream implements MessageSink {
     const counters = this.#http.counters;
     counters.messagesReceived++;
     counters.messageBytesReceived += message.length;
-    this.#listener.onMessage(message);
+    this.#listener.onMessage(message, isOwned && !isCompressed);
     return this.isOpen;
   }
 

@@ -47,6 +47,11 @@ export function isOneMessage(buffer: Uint8Array, start: number, end: number): bo
 export interface MessageSink {
   readonly maxMessageBytes: number;
   /**
+   * Whether a message is allocated at its declared length, so that it is copied only once. Only the
+   * received bytes count against the memory limit, because the other pages are untouched.
+   */
+  readonly trustsLength?: boolean;
+  /**
    * Receives one complete message, still compressed if `isCompressed` is true. Return false to stop
    * parsing. Unless `isOwned` is true, the view is valid only during the call.
    */
@@ -60,8 +65,8 @@ export interface MessageSink {
 
 /**
  * Splits a stream's data into messages. A message that fits in one DATA frame is delivered as a
- * view. A message that spans frames is assembled in an array that grows as data arrives, instead of
- * being allocated at the declared length.
+ * view. A message that spans frames is assembled in an array that grows as data arrives, unless
+ * the sink trusts the declared length.
  */
 export class MessageReader {
   readonly #stream: Http2Stream;
@@ -69,6 +74,7 @@ export class MessageReader {
   readonly #sink: MessageSink;
   #assembly: Uint8Array | null = null;
   #assembled = 0;
+  #chargedBytes = 0;
   #isCompressed = false;
   /** If a message prefix spans frames, the number of its bytes received so far. */
   #prefixSeen = 0;
@@ -145,7 +151,10 @@ export class MessageReader {
   #collect(buffer: Uint8Array, start: number, part: number): boolean {
     const need = this.#assembled + part;
     const old = this.#assembly;
-    if (old === null || need > old.length) {
+    if (this.#sink.trustsLength === true) {
+      this.#assembly ??= uninitialized(this.#stream.messageBytes);
+      if (!this.#charge(need)) return false;
+    } else if (old === null || need > old.length) {
       // Never allocate more than the peer can send within its window. If the window was promised
       // for this message, allocate that full amount now.
       const reachable = need + this.#http.credit.availableFor(this.#stream);
@@ -154,18 +163,26 @@ export class MessageReader {
       const larger = uninitialized(Math.min(Math.max(need, wanted), this.#stream.messageBytes));
       if (old !== null) larger.set(old.subarray(0, this.#assembled));
       this.#assembly = larger;
-      this.#http.chargeInbound(this.#stream, larger.length - (old?.length ?? 0));
-      if (this.#assembly !== larger) return false;
+      if (!this.#charge(larger.length)) return false;
     }
     this.#assembly!.set(buffer.subarray(start, start + part), this.#assembled);
     this.#assembled = need;
     return true;
   }
 
+  /** Raises the memory that is charged for the message. Returns false if that has failed the call. */
+  #charge(totalBytes: number): boolean {
+    const addedBytes = totalBytes - this.#chargedBytes;
+    this.#chargedBytes = totalBytes;
+    this.#http.chargeInbound(this.#stream, addedBytes);
+    return this.#assembly !== null;
+  }
+
   /** Discards the partial message and releases its memory. */
   drop(): void {
     if (this.#stream.messageBytes >= 0) this.#http.credit.stopCollecting(this.#stream);
-    const kept = this.#stream.messageBytes >= 0 ? (this.#assembly?.length ?? 0) : 0;
+    const kept = this.#chargedBytes;
+    this.#chargedBytes = 0;
     this.#assembly = null;
     this.#assembled = 0;
     this.#stream.messageBytes = -1;

@@ -355,7 +355,7 @@ class UnaryExchange implements CallListener {
     signal.addEventListener("abort", this.#onAbort, { once: true });
   }
 
-  onMessage(message: Uint8Array): void {
+  onMessage(message: Uint8Array, isOwned: boolean): void {
     if (this.#response !== null) {
       this.#call?.abort(
         GrpcStatus.Internal,
@@ -363,7 +363,7 @@ class UnaryExchange implements CallListener {
       );
       return;
     }
-    this.#response = this.#copier.copy(message);
+    this.#response = isOwned ? message : this.#copier.copy(message);
   }
 
   onEnd(error: GrpcError | null): void {
@@ -406,7 +406,7 @@ export class ClientStream implements AsyncIterable<Uint8Array> {
 
   /** @internal Receives events from the connection core. */
   readonly listener: CallListener = {
-    onMessage: (message) => this.#onMessage(message),
+    onMessage: (message, isOwned) => this.#onMessage(message, isOwned),
     onEnd: (error) => this.#onEnd(error),
     onRoom: () => this.#drainCallback?.(),
   };
@@ -530,12 +530,12 @@ export class ClientStream implements AsyncIterable<Uint8Array> {
     return message;
   }
 
-  #onMessage(message: Uint8Array): void {
+  #onMessage(message: Uint8Array, isOwned: boolean): void {
     if (this.#messageCallback !== null) {
       this.#messageCallback(message);
       return;
     }
-    this.#inbox.push(this.#copier.copy(message));
+    this.#inbox.push(isOwned ? message : this.#copier.copy(message));
     this.#call.hold(message.length);
     this.#wakeUp();
   }
