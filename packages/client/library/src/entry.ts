@@ -100,10 +100,10 @@ export function printableValue(entry: Entry<unknown>): unknown {
  * @internal
  */
 export function ownBytes<Value>(entry: Entry<Value>): Entry<Value> {
-  // The slice() method of a Buffer returns a view.
-  const keyBytes = Uint8Array.prototype.slice.call(entry.keyBytes);
-  const valueBytes = Uint8Array.prototype.slice.call(entry.valueBytes);
-  return Object.assign(entry, { keyBytes, valueBytes });
+  const fields: { keyBytes: Uint8Array; valueBytes: Uint8Array } = entry;
+  fields.keyBytes = new Uint8Array(entry.keyBytes);
+  fields.valueBytes = new Uint8Array(entry.valueBytes);
+  return entry;
 }
 
 /**
@@ -142,6 +142,15 @@ export function defineKey(target: object, bytes: Uint8Array): void {
       throw new ValueError(`the key ${printableKey(bytes)} is not UTF-8: see keyBytes`);
     },
   });
+}
+
+/**
+ * Returns whether reading `entry.key` succeeds.
+ *
+ * @internal
+ */
+export function hasTextKey(entry: Entry<unknown>): boolean {
+  return Object.prototype.propertyIsEnumerable.call(entry, "key");
 }
 
 /** @internal */

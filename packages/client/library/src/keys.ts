@@ -121,12 +121,12 @@ export class KeySpace {
    * result tests that absolute key, regardless of the namespace in which the condition is used.
    */
   anchor(key: Uint8Array): Uint8Array {
-    return Object.defineProperty(this.strip(key), ABSOLUTE_KEY, { value: key });
+    return Object.defineProperty(key.subarray(this.prefix.length), ABSOLUTE_KEY, { value: key });
   }
 
   /** Removes the namespace prefix from an absolute key. */
   strip(key: Uint8Array): Uint8Array {
-    return key.subarray(this.prefix.length);
+    return this.prefix.length === 0 ? key : key.subarray(this.prefix.length);
   }
 }
 

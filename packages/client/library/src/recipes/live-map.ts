@@ -10,7 +10,7 @@ import {
 import { onAbortUntil } from "@kvorum/base/system";
 import { allowManyListeners, ClientError, pause } from "@kvorum/client";
 import type { ValueError } from "../codecs.ts";
-import { type Entry, ownBytes, unreadableValue } from "../entry.ts";
+import { type Entry, hasTextKey, ownBytes, unreadableValue } from "../entry.ts";
 import { type KeyRange, keyText } from "../keys.ts";
 import { PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
 import { type CallOptions, callOptions } from "../options.ts";
@@ -294,15 +294,12 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
 
   /** Applies the differences between the map and a full read of the range. */
   #replace(entries: readonly Entry<Value>[], revision: number): void {
-    const found = new Map<string, Entry<Value>>();
-    for (const entry of entries) {
-      if (keyText(entry.keyBytes) !== null) found.set(entry.key, entry);
-    }
-    const updates: Update<Value>[] = [];
-    for (const key of new Set([...this.#entries.keys(), ...this.#errors.keys()])) {
-      if (!found.has(key)) updates.push({ key, entry: null });
-    }
-    for (const [key, entry] of found) {
+    const found = entries.filter(hasTextKey);
+    const deleted = new Set([...this.#entries.keys(), ...this.#errors.keys()]);
+    if (deleted.size > 0) for (const { key } of found) deleted.delete(key);
+    const updates: Update<Value>[] = Array.from(deleted, (key) => ({ key, entry: null }));
+    for (const entry of found) {
+      const { key } = entry;
       // A restored store reuses revisions for other writes, so compare the values too.
       const known = this.#unreadable.get(key) ?? this.#entries.get(key);
       if (known?.revision !== entry.revision || !equalBytes(known.valueBytes, entry.valueBytes)) {
