@@ -7,7 +7,7 @@
  * because a watch on an idle cluster resumes at the next revision.
  */
 
-import type { Watch, WatchResponse } from "@kvorum/client";
+import { eventsOf, type Watch, type WatchResponse } from "@kvorum/client";
 
 export class UpstreamWatch implements Watch {
   readonly #open: (startRevision: number) => Watch;
@@ -77,7 +77,7 @@ export class UpstreamWatch implements Watch {
 
   /** Returns the response without the events before `#nextRevision`, or null if it has no others. */
   #advance(response: WatchResponse): WatchResponse | null {
-    const { events, header } = response;
+    const { header } = response;
     const next = this.#nextRevision;
     if (response.canceled) return response;
     if (response.created) {
@@ -86,11 +86,12 @@ export class UpstreamWatch implements Watch {
       if (next === 0) this.#nextRevision = (header?.revision ?? 0) + 1;
       return response;
     }
-    const revision = events.at(-1)?.kv?.modRevision ?? header?.revision ?? 0;
+    const { count, firstRevision, lastRevision } = eventsOf(response);
+    const revision = count > 0 ? lastRevision : (header?.revision ?? 0);
     // Progress without a watch ID may overtake events.
     if (response.watchId >= 0n) this.#nextRevision = Math.max(next, revision + 1);
-    if ((events[0]?.kv?.modRevision ?? next) >= next) return response;
+    if (count === 0 || firstRevision >= next) return response;
     if (revision < next) return null;
-    return { ...response, events: events.filter(({ kv }) => kv!.modRevision >= next) };
+    return { ...response, events: response.events.filter(({ kv }) => kv!.modRevision >= next) };
   }
 }

@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { concatBytes } from "@kvorum/base";
+import { etcdserverpb as pb } from "@kvorum/proto";
+import { decodeLazily, eventsOf } from "./encoded-events.ts";
+
+const events = [5, 6, 9].map((modRevision) => ({
+  kv: { key: Uint8Array.of(1), value: new Uint8Array(2000), modRevision },
+}));
+const head = pb.encodeWatchResponse({ header: { revision: 9 }, watchId: 3n });
+const encoded = pb.encodeWatchResponse({ events });
+const summary = { count: 3, firstRevision: 5, lastRevision: 9 };
+
+test("decodeLazily() keeps the encoded events until they are accessed", () => {
+  const bytes = concatBytes([head, encoded]);
+  const response = decodeLazily(bytes);
+  assert.deepEqual(eventsOf(response), { ...summary, encoded });
+  assert.deepEqual({ ...response }, pb.decodeWatchResponse(bytes));
+  assert.deepEqual(eventsOf(response), { ...summary, encoded: null });
+});
+
+test("decodeLazily() reads fields that follow the events", () => {
+  const bytes = concatBytes([encoded, head]);
+  assert.deepEqual(decodeLazily(bytes), pb.decodeWatchResponse(bytes));
+});
