@@ -8,18 +8,19 @@ const events = [5, 6, 9].map((modRevision) => ({
   kv: { key: Uint8Array.of(1), value: new Uint8Array(2000), modRevision },
 }));
 const head = pb.encodeWatchResponse({ header: { revision: 9 }, watchId: 3n });
-const encoded = pb.encodeWatchResponse({ events });
+const encodedEvents = pb.encodeWatchResponse({ events });
+const encoded = pb.encodeWatchResponse({ header: { revision: 9 }, events });
 const summary = { count: 3, firstRevision: 5, lastRevision: 9 };
 
 test("decodeLazily() keeps the encoded events until they are accessed", () => {
-  const bytes = concatBytes([head, encoded]);
-  const response = decodeLazily(bytes);
+  const bytes = concatBytes([head, encodedEvents]);
+  const response = decodeLazily(bytes.slice());
   assert.deepEqual(eventsOf(response), { ...summary, encoded });
   assert.deepEqual({ ...response }, pb.decodeWatchResponse(bytes));
   assert.deepEqual(eventsOf(response), { ...summary, encoded: null });
 });
 
 test("decodeLazily() reads fields that follow the events", () => {
-  const bytes = concatBytes([encoded, head]);
+  const bytes = concatBytes([encodedEvents, head]);
   assert.deepEqual(decodeLazily(bytes), pb.decodeWatchResponse(bytes));
 });

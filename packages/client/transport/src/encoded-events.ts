@@ -12,7 +12,10 @@ export interface EventsSummary {
   /** 0 if there are no events. */
   readonly firstRevision: number;
   readonly lastRevision: number;
-  /** The encoded `events` field. Null if the events have been accessed, and so may have changed. */
+  /**
+   * The encoded response with only its header and events. Null once the events have been accessed,
+   * because they may have changed.
+   */
   readonly encoded: Uint8Array | null;
 }
 
@@ -36,7 +39,10 @@ function summaryOf(events: WatchResponse["events"]): EventsSummary {
   };
 }
 
-/** Like `decodeWatchResponse`, but a malformed event may be reported only when `events` is accessed. */
+/**
+ * Like `decodeWatchResponse`, but a malformed event may be reported only when `events` is accessed.
+ * May overwrite the bytes before the events.
+ */
 export function decodeLazily(bytes: Uint8Array): WatchResponse {
   if (bytes.length < LAZY_FROM_BYTES) return pb.decodeWatchResponse(bytes);
   const reader = new Reader(bytes);
@@ -53,6 +59,11 @@ export function decodeLazily(bytes: Uint8Array): WatchResponse {
   const decodeEvents = (start?: number, end?: number) =>
     pb.decodeWatchResponse(bytes.subarray(start, end)).events;
   const { events: _, ...fields } = pb.decodeWatchResponse(bytes.subarray(0, starts[0]));
+  // Moving the header next to the events avoids a copy of them.
+  const header = pb.encodeWatchResponse({ header: fields.header });
+  const start = starts[0]! - header.length;
+  if (start < 0) return pb.decodeWatchResponse(bytes);
+  bytes.set(header, start);
   let events: WatchResponse["events"] | undefined;
   const response = {
     ...fields,
@@ -64,7 +75,7 @@ export function decodeLazily(bytes: Uint8Array): WatchResponse {
   summaries.set(response, {
     ...summaryOf([...decodeEvents(starts[0], starts[1]), ...decodeEvents(starts.at(-1))]),
     count: starts.length,
-    encoded: bytes.subarray(starts[0]),
+    encoded: bytes.subarray(start),
   });
   return response;
 }
