@@ -1,13 +1,12 @@
 /** Lists the operations that the user has made in this browser. */
 
-import { ListChecks, RotateCcw } from "lucide";
+import { ListChecks } from "lucide";
 import { useResource } from "../../api/hooks.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { PageHeader } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, ErrorState } from "../../ui/states.tsx";
-import { Table } from "../../ui/table.tsx";
 import { POLL_INTERVAL_MS } from "../keys/data/limits.ts";
 import { readableRevisions } from "../keys/data/store.ts";
 import { undoOperation } from "../keys/edit/operation-dialog.tsx";
@@ -54,8 +53,8 @@ function Actions({ operation, oldest }: { operation: Operation; oldest: number }
       )}
       {isCompacted && <span class="muted small">Compacted</span>}
       {!isCompacted && transactions.length > 0 && (
-        <Button isSmall icon={RotateCcw} onClick={() => undoOperation(operation)}>
-          Undo
+        <Button isSmall onClick={() => undoOperation(operation)}>
+          {intent.kind === "undo" ? "Redo" : "Undo"}
         </Button>
       )}
     </div>
@@ -64,6 +63,7 @@ function Actions({ operation, oldest }: { operation: Operation; oldest: number }
 
 export function OperationsView() {
   const { data, error } = useResource(refresh, [], { refreshMs: POLL_INTERVAL_MS });
+  const operations = journal.read();
   return (
     <>
       <PageHeader
@@ -72,31 +72,28 @@ export function OperationsView() {
       />
       <ViewTabs selected="operations" />
       <ErrorState error={error} />
-      <Table
-        label="Operations"
-        isStacked
-        rows={journal.read()}
-        rowKey={({ id }) => id}
-        columns={[
-          { header: "Started", cell: ({ startedAt }) => dates.format(startedAt) },
-          {
-            header: "Operation",
-            cell: ({ intent }) => <SafeText text={titleOf(intent)} maxLength={300} />,
-          },
-          { header: "State", cell: (operation) => <State operation={operation} /> },
-          { header: "Result", cell: resultOf },
-          {
-            header: "Actions",
-            isActions: true,
-            cell: (operation) => <Actions operation={operation} oldest={data?.oldest ?? 0} />,
-          },
-        ]}
-        empty={
-          <EmptyState icon={ListChecks} title="No operations yet">
-            Renames, copies, deletions, imports and restores appear here.
-          </EmptyState>
-        }
-      />
+      {operations.length === 0 ? (
+        <EmptyState icon={ListChecks} title="No operations yet">
+          Renames, copies, deletions, imports and restores appear here.
+        </EmptyState>
+      ) : (
+        <ul class="operations" aria-label="Operations">
+          {operations.map((operation) => (
+            <li key={operation.id}>
+              <div class="operation-text">
+                <strong>
+                  <SafeText text={titleOf(operation.intent)} maxLength={300} />
+                </strong>
+                <p class="muted small">
+                  {dates.format(operation.startedAt)} · {resultOf(operation)}
+                </p>
+              </div>
+              <State operation={operation} />
+              <Actions operation={operation} oldest={data?.oldest ?? 0} />
+            </li>
+          ))}
+        </ul>
+      )}
     </>
   );
 }

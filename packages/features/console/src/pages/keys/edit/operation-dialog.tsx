@@ -65,6 +65,11 @@ export function OperationDialog(props: OperationDialogProps) {
   const changes = useMemo(() => plan?.steps.flat() ?? [], [plan]);
   const denied = useMemo(() => changes.find(({ key }) => !canWrite(key)), [changes]);
   const guard = useKubernetesGuard(useMemo(() => changes.some(isKubernetes), [changes]));
+  // The same element lets Preact skip a large preview at each step of the progress.
+  const preview = useMemo(
+    () => plan && <Changes plan={plan} isMasked={isFromImport(plan.operation.intent)} />,
+    [plan],
+  );
   const [progress, setProgress] = useState<number | null>(null);
   const isStopping = useRef(false);
   const recorded = find(journal, run.operation?.id);
@@ -128,7 +133,11 @@ export function OperationDialog(props: OperationDialogProps) {
       canSubmit={changes.length > 0 && denied === undefined && guard.isSatisfied}
       isDanger={changes.length > 0 && changes.every(({ value }) => value === null)}
       action={apply}
-      footer={isInterrupted && recorded.keys > 0 && <Button onClick={undo}>Undo</Button>}
+      footer={
+        isInterrupted &&
+        recorded.keys > 0 &&
+        recorded.intent.kind !== "undo" && <Button onClick={undo}>Undo</Button>
+      }
     >
       <fieldset
         class="stack operation-form"
@@ -148,7 +157,7 @@ export function OperationDialog(props: OperationDialogProps) {
                 </Notice>
               ))}
               <Skips plan={data} options={run.options} onOptions={setOptions} />
-              <Changes plan={data} isMasked={isFromImport(data.operation.intent)} />
+              {preview}
             </div>
           )
         }

@@ -148,7 +148,8 @@ describe("operations on many keys", { skip: skipWithoutBrowser }, () => {
     await submit(page, "Continue");
     assert.equal((await stored("csv/"))["csv/k249"], "149,5");
     await page
-      .getByRole("row", { name: "Imported 150 keys" })
+      .getByRole("listitem")
+      .filter({ hasText: "Imported 150 keys" })
       .getByRole("button", { name: "Undo" })
       .click();
     await submit(page, "Undo");

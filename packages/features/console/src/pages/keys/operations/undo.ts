@@ -56,7 +56,7 @@ export async function draftUndo(
   move: Move | undefined,
   isUndone: (key: string) => boolean,
 ): Promise<Draft> {
-  const writes = await readWrites(cluster, subject);
+  const writes = (await readWrites(cluster, subject)).filter(({ key }) => !isUndone(key));
   const currents = await cluster.read(writes);
   const states = writes.map((write, i) => ({ ...write, current: currents[i] }));
   const steps: Step[] = [];
@@ -64,7 +64,7 @@ export async function draftUndo(
   const kept: string[] = [];
   for (const group of groupMoves(states, move)) {
     const step = group.map(inverseOf);
-    if (step.every(isNoOp) || group.some(({ key }) => isUndone(key))) continue;
+    if (step.every(isNoOp)) continue;
     const changed = group.find(({ result, current }) => isSuperseded(result, current));
     const [source, target] = group as [KeyState, KeyState?];
     if (changed === undefined) steps.push(step);
