@@ -319,7 +319,8 @@ test("a sort by value re-reads values that do not fit in its cache, and yields w
   const harness = new StoreHarness();
   const order = Array.from({ length: 40 }, (_, i) => (i * 7) % 40);
   for (const [i, rank] of order.entries()) {
-    harness.put(`k${10 + i}`, `same prefix ${10 + rank}`.padEnd(1 << 20, "."));
+    // The other values all differ from the first in the same way, so they must be compared in full.
+    harness.put(`k${10 + i}`, (i === 0 ? "a" : `same prefix ${10 + rank}`).padEnd(1 << 20, "."));
   }
   const init = { rangeEnd: "l", sortTarget: SortTarget.VALUE, keysOnly: true };
   const read = harness.store.pinRead(rangeRequest("k", init));
