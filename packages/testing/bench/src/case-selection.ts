@@ -1,11 +1,16 @@
 /** Resolves the values of `--case` to case names. */
 
+import { allScenarios } from "./all-scenarios.ts";
 import { CPU_CASE, clusterCases, singleCases } from "./bench-cases.ts";
-import { allScenarios } from "./scenarios/all-scenarios.ts";
+import { surveyScenarios } from "./survey/all-suites.ts";
 
 export const ALL_CASES = "all";
 export const ALL_SCENARIOS = "scenarios";
 export const DISKS = "disks";
+export const SURVEY = "survey";
+
+/** The cases of `--case survey`, which `--save` publishes separately. */
+export const SURVEY_CASES: readonly string[] = surveyScenarios.map(({ name }) => name);
 
 /** The cases of `--case disks`. They need root, so `--save` publishes them separately. */
 export const DISK_CASES: readonly string[] = [

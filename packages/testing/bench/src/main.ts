@@ -10,6 +10,7 @@ import {
   type LinkShape,
   type ServerCommand,
 } from "@kvorum/testkit";
+import { allScenarios } from "./all-scenarios.ts";
 import { CPU_CASE } from "./bench-cases.ts";
 import {
   ALL_CASES,
@@ -18,6 +19,8 @@ import {
   DEFAULT_CASES,
   DISK_CASES,
   DISKS,
+  SURVEY,
+  SURVEY_CASES,
   selectCases,
 } from "./case-selection.ts";
 import { completeCases, describeFailure, Recorder } from "./recorder.ts";
@@ -25,10 +28,10 @@ import { generateFiles, publish, readResults, resultsOf, withCases } from "./rep
 import { describeRegressions, regressions } from "./report/regressions.ts";
 import { toRows } from "./report/rows.ts";
 import { checkSameSetup, describeSetup, type Setup } from "./report/setup.ts";
+import { isSurveyRow, renderSurvey, summarizeSurvey } from "./report/survey.ts";
 import { renderTable } from "./report/tables.ts";
 import { runCases } from "./run-cases.ts";
 import { newRunPath, type RunFile, readRunFile, writeRunFile } from "./run-file.ts";
-import { allScenarios } from "./scenarios/all-scenarios.ts";
 import { missingFor } from "./scenarios/scenario.ts";
 import { acceptsFlag } from "./server-flags.ts";
 
@@ -38,8 +41,8 @@ Compares Kvorum with the etcd on PATH, and optionally with a previous release.
 
   --case TEXT           run the case with this name, or else those whose names contain TEXT (cluster
                         cases only if TEXT contains "cluster"); "${ALL_CASES}" selects every case,
-                        "${ALL_SCENARIOS}" every scenario, and "${DISKS}" the published cases on simulated disks;
-                        repeatable
+                        "${ALL_SCENARIOS}" every scenario, "${DISKS}" the published cases on simulated disks,
+                        and "${SURVEY}" every feature through each interface; repeatable
   --server NAME         kvorum, etcd, previous, or NAME=PATH of another binary; repeatable
                         (default: kvorum and etcd)
   --previous COMMIT     also measure this commit, which is built on first use, and list the figures
@@ -67,7 +70,7 @@ Compares Kvorum with the etcd on PATH, and optionally with a previous release.
                         or those of --case; the commit must be unchanged
   --json                print all measurements as JSON, and progress on standard error
   --save                replace all figures in docs/reference/benchmarks.md and the README with this run's;
-                        with --case, only those of these default cases, or of ${DISKS}
+                        with --case, only those of these default cases, or of ${DISKS} or ${SURVEY}
   --render              regenerate those pages and the charts from the stored results, and exit
   --help
 
@@ -81,6 +84,12 @@ fails or the case "${CPU_CASE}" finds a regression.
 
 /** The options that may accompany `--resume`. They do not affect how a case is measured. */
 const RESUME_OPTIONS = /^--(resume|case|time-limit|json|save)(=|$)/;
+
+/** The values of `--case` whose results `--save` publishes separately. */
+const SEPARATE_CASES = new Map([
+  [DISKS, DISK_CASES],
+  [SURVEY, SURVEY_CASES],
+]);
 
 function parseFlags(args: string[]) {
   return parseArgs({
@@ -167,10 +176,12 @@ async function main(args: string[]): Promise<void> {
 
 /** Fails before the first measurement if `--save` could not publish a full run. */
 function checkPublishable(flags: Flags, servers: readonly ServerCommand[], setup: Setup): void {
-  const isDisks = flags.case.join() === DISKS;
-  const cases = isDisks ? DISK_CASES : flags.case.length > 0 ? flags.case : DEFAULT_CASES;
-  if (flags.quick || (!isDisks && cases.some((name) => !DEFAULT_CASES.includes(name)))) {
-    throw new Error(`--save needs a run without --quick, of default cases or of --case ${DISKS}`);
+  const separate = SEPARATE_CASES.get(flags.case.join());
+  const cases = separate ?? (flags.case.length > 0 ? flags.case : DEFAULT_CASES);
+  if (flags.quick || (!separate && cases.some((name) => !DEFAULT_CASES.includes(name)))) {
+    throw new Error(
+      `--save needs a run without --quick, of default cases or of --case ${DISKS} or ${SURVEY}`,
+    );
   }
   if (linkOf(flags, "peer") || linkOf(flags, "client")) {
     throw new Error("--save needs a run without a delay or bandwidth option");
@@ -203,16 +214,21 @@ function report(
   const labels = [...new Set(samples.map((one) => one.server))].sort(
     (a, b) => Number(b === "kvorum") - Number(a === "kvorum"),
   );
+  const others = rows.filter((row) => !isSurveyRow(row));
+  const tables = [
+    ...(others.length > 0 ? [renderTable(others, labels)] : []),
+    ...(others.length < rows.length ? [renderSurvey(rows, labels), summarizeSurvey(rows)] : []),
+  ];
   const output = given.json
     ? JSON.stringify({ ...run, rows }, null, 2)
-    : `\n${renderTable(rows, labels)}\n`;
+    : `\n${tables.join("\n\n")}\n`;
   process.stdout.write(`${output}\n`);
   if (given.save) {
-    const selected = parseFlags([...run.args]).case;
-    const paths =
-      selected.join() === DISKS
-        ? publish(readResults(), resultsOf(run, DISK_CASES))
-        : publish(selected.length > 0 ? withCases(readResults(), resultsOf(run)) : resultsOf(run));
+    const selected = parseFlags([...run.args]).case.join();
+    const separate = SEPARATE_CASES.get(selected);
+    const paths = separate
+      ? publish(readResults(), { [selected]: resultsOf(run, separate) })
+      : publish(selected === "" ? resultsOf(run) : withCases(readResults(), resultsOf(run)));
     print(`wrote ${paths.join(", ")}`);
   }
   for (const failure of failures)
@@ -221,7 +237,7 @@ function report(
     print(
       `To run the failed cases again: npm run bench -- --resume ${path}${given.save ? " --save" : ""}`,
     );
-  if (labels.includes("previous")) print(describeRegressions(rows));
+  if (labels.includes("previous")) print(describeRegressions(others));
   const hasRegressed = !isQuick && regressions(rows).some((row) => row.case === CPU_CASE);
   if (failures.length > 0 || hasRegressed) process.exitCode = 1;
 }

@@ -49,8 +49,11 @@ export function totalCpuMs(pids: readonly number[]): number {
  * It reads the scheduler's nanosecond counters, because clock ticks are too coarse for an idle
  * process. A thread that exits in between is not counted.
  */
-export function startPreciseCpuMeter(pids: readonly number[]): () => number {
-  const before = threadTimesNs(pids);
+export function startPreciseCpuMeter(
+  pids: readonly number[],
+  { isSinceStart = false } = {},
+): () => number {
+  const before = threadTimesNs(isSinceStart ? [] : pids);
   return () =>
     [...threadTimesNs(pids)].reduce((sum, [id, ns]) => sum + ns - (before.get(id) ?? 0), 0) / 1e6;
 }

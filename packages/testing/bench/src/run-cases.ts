@@ -1,13 +1,13 @@
 /** Runs the selected cases in order. Load cases that share members run together. */
 
 import type { ServerCommand } from "@kvorum/testkit";
+import { allScenarios } from "./all-scenarios.ts";
 import { CPU_CASE, clusterCases, singleCases } from "./bench-cases.ts";
 import { allCaseNames } from "./case-selection.ts";
 import { compareClusters } from "./cluster-comparison.ts";
 import { type ComparisonOptions, compareLoad } from "./comparison.ts";
 import { compareCpu } from "./cpu-comparison.ts";
 import { readmeHighlights } from "./report/highlights.ts";
-import { allScenarios } from "./scenarios/all-scenarios.ts";
 import { compareScenario } from "./scenarios/compare-scenarios.ts";
 import type { SiteOptions } from "./scenarios/scenario.ts";
 

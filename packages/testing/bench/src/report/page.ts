@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryRoot } from "@kvorum/testkit";
-import { DEFAULT_CASES, DISK_CASES } from "../case-selection.ts";
+import { DEFAULT_CASES, DISK_CASES, SURVEY_CASES } from "../case-selection.ts";
 import { completeCases } from "../recorder.ts";
 import type { RunFile } from "../run-file.ts";
 import { MEMBER_COUNTS } from "../scenarios/member-counts.ts";
@@ -11,10 +11,13 @@ import { renderChart } from "./chart.ts";
 import { type Highlight, highlights, readmeHighlights } from "./highlights.ts";
 import { formatValue, type Row, toRows, verdict, withSpread } from "./rows.ts";
 import type { Setup } from "./setup.ts";
+import { renderSurvey, summarizeSurvey } from "./survey.ts";
 import { renderTable, table } from "./tables.ts";
 
 const RESULTS = "packages/testing/bench/results.json";
 const DISK_RESULTS = "packages/testing/bench/disk-results.json";
+const SURVEY_RESULTS = "packages/testing/bench/survey-results.json";
+const SURVEY_PAGE = "docs/reference/benchmark-survey.md";
 const DISKS_PAGE = "docs/reference/benchmark-disks.md";
 const PAGE = "docs/reference/benchmarks.md";
 const SERVERS = ["kvorum", "etcd"];
@@ -44,17 +47,19 @@ export function withCases(published: Results, later: Results): Results {
   return { ...published, rows: [...kept, ...added] };
 }
 
-export function readResults(): Results {
-  return JSON.parse(read(RESULTS)) as Results;
+export function readResults(path: string = RESULTS): Results {
+  return JSON.parse(read(path)) as Results;
 }
 
-export function readDiskResults(): Results {
-  return JSON.parse(read(DISK_RESULTS)) as Results;
+/** The results that are published separately. A missing field keeps the stored results. */
+interface SeparateResults {
+  readonly disks?: Results;
+  readonly survey?: Results;
 }
 
 /** Replaces all published figures. Returns the paths written. */
-export function publish(results: Results, disks: Results = readDiskResults()): string[] {
-  const files = generateFiles(results, disks);
+export function publish(results: Results, separate: SeparateResults = {}): string[] {
+  const files = generateFiles(results, separate);
   for (const [path, content] of files) writeFileSync(join(repositoryRoot, path), content);
   return [...files.keys()];
 }
@@ -62,7 +67,7 @@ export function publish(results: Results, disks: Results = readDiskResults()): s
 /** Returns the contents of the generated files by path. */
 export function generateFiles(
   results: Results,
-  disks: Results = readDiskResults(),
+  { disks = readResults(DISK_RESULTS), survey = readResults(SURVEY_RESULTS) }: SeparateResults = {},
 ): Map<string, string> {
   const { rows, host } = results;
   const all = Object.values(highlights).flat();
@@ -82,11 +87,19 @@ export function generateFiles(
   return new Map([
     [RESULTS, formatResults(results)],
     [DISK_RESULTS, formatResults(disks)],
+    [SURVEY_RESULTS, formatResults(survey)],
+    [
+      SURVEY_PAGE,
+      fillRegions(SURVEY_PAGE, read(SURVEY_PAGE), {
+        results: `${describeRun(survey, SURVEY_CASES)}\n\n${renderSurvey(survey.rows, SERVERS)}`,
+      }),
+    ],
     [PAGE, page],
     [DISKS_PAGE, fillRegions(DISKS_PAGE, read(DISKS_PAGE), { results: diskTables(disks) })],
     [
       "README.md",
       fillRegions("README.md", read("README.md"), {
+        survey: summarizeSurvey(survey.rows),
         benchmarks: `${summary(readmeHighlights, rows)}\n\n${[versions, ...separateCases(rows.filter(isInReadme))].join("\n")}`,
       }),
     ],

@@ -3,77 +3,17 @@
  * member. Reports the calls and events that pass through the proxy, and the proxy's CPU time.
  */
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { freePorts, isHealthy, kvorumServer, MemberProcess } from "@kvorum/testkit";
+import { kvorumServer } from "@kvorum/testkit";
 import type { LoadResult, UnaryPlan, WatchPlan } from "../load-plan.ts";
 import { runLoadProcess } from "../load-process.ts";
 import { LoadError } from "../load-run.ts";
 import { processUsage } from "../process-usage.ts";
-import { benchFlags } from "../server-flags.ts";
-import type { Figure, Scenario, ScenarioSite } from "./scenario.ts";
-
-const START_LIMIT_MS = 30_000;
-const POLL_MS = 20;
-
-interface Proxy {
-  readonly port: number;
-  readonly pid: number;
-}
-
-async function startProxy(
-  site: ScenarioSite,
-  memberPort: number,
-  ...flags: readonly string[]
-): Promise<Proxy> {
-  const [port] = await freePorts(1);
-  const [program, ...first] = site.options.command.argv;
-  const child = spawn(
-    program,
-    [
-      ...first,
-      "grpc-proxy",
-      "start",
-      "--listen-addr",
-      `127.0.0.1:${port}`,
-      "--advertise-client-url",
-      `127.0.0.1:${port}`,
-      "--endpoints",
-      `127.0.0.1:${memberPort}`,
-      ...flags,
-    ],
-    { stdio: "ignore" },
-  );
-  site.onDispose(async () => {
-    if (child.exitCode !== null || child.signalCode !== null) return;
-    child.kill("SIGKILL");
-    await once(child, "exit");
-  });
-  const endMs = performance.now() + START_LIMIT_MS;
-  while (!(await isHealthy(port!))) {
-    if (performance.now() > endMs) throw new LoadError("the proxy does not serve");
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
-  return { port: port!, pid: child.pid! };
-}
-
-/** Starts the backend member, which is the same for both proxies. */
-async function startMember(site: ScenarioSite): Promise<MemberProcess> {
-  const { directory } = site.options;
-  const command = kvorumServer() ?? site.options.command;
-  const member = await MemberProcess.start({
-    command,
-    flags: benchFlags(command),
-    parentDirectory: directory,
-    startTimeoutMs: START_LIMIT_MS,
-  });
-  site.onDispose(() => member.dispose());
-  return member;
-}
+import { type ProxyProcess, startProxy } from "./proxy-process.ts";
+import type { Figure, Scenario } from "./scenario.ts";
 
 /** Runs a load and reports the proxy's CPU time per thousand responses or events, in milliseconds. */
 async function measure(
-  proxy: Proxy,
+  proxy: ProxyProcess,
   plan: UnaryPlan | WatchPlan,
 ): Promise<{ readonly load: LoadResult; readonly cpuMs: number }> {
   const before = processUsage(proxy.pid)?.cpuMs;
@@ -102,8 +42,8 @@ export const grpcProxyScenario: Scenario = {
   name: "grpc-proxy",
   async run(site) {
     const { durationMs, isQuick, seed } = site.options;
-    const member = await startMember(site);
-    const { port, pid } = await startProxy(site, member.clientPort);
+    const member = await site.startMember([], { command: kvorumServer() ?? site.options.command });
+    const { port, pid } = await startProxy(site, "grpc-proxy", member.clientPort);
     const target = {
       port,
       seed,
@@ -147,6 +87,7 @@ export const grpcProxyScenario: Scenario = {
     ];
     const owner = await startProxy(
       site,
+      "grpc-proxy",
       member.clientPort,
       "--experimental-leasing-prefix=owners/",
     );

@@ -132,9 +132,10 @@ export class ScenarioSite {
   /** Starts a single-member cluster with an empty store and waits until it is healthy. */
   async startMember(
     flags: readonly string[] = [],
-    options: Pick<MemberOptions, "furtherClientUrls"> = {},
+    options: Partial<Pick<MemberOptions, "command" | "dataDirectory" | "furtherClientUrls">> = {},
   ): Promise<MemberProcess> {
-    const { command, directory } = this.options;
+    const { directory } = this.options;
+    const { command = this.options.command } = options;
     const member = await MemberProcess.start({
       command,
       flags: [...benchFlags(command), ...flags],

@@ -13,13 +13,19 @@ export interface ConsulProcess {
 /**
  * Starts a Consul server whose node is named `127.0.0.1`. Kvorum's Consul API uses the same node
  * name for a local client.
+ * @param dataDirectory - without it, the server keeps its data in memory.
  */
-export async function startConsul(flags: readonly string[] = []): Promise<ConsulProcess> {
+export async function startConsul(
+  flags: readonly string[] = [],
+  dataDirectory?: string,
+): Promise<ConsulProcess> {
   const [http, dns, server, serf] = await freePorts(4);
   const ports = `ports { http = ${http} dns = ${dns} server = ${server} serf_lan = ${serf} serf_wan = -1 grpc = -1 }`;
   const process = new PeerProcess("consul", [
     "agent",
-    "-dev",
+    ...(dataDirectory === undefined
+      ? ["-dev"]
+      : ["-server", "-bootstrap", `-data-dir=${dataDirectory}`]),
     "-node=127.0.0.1",
     "-bind=127.0.0.1",
     "-client=127.0.0.1",

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { kvorumServer, referenceServer, skipWithout } from "@kvorum/testkit";
-import { deviceStatistics } from "../device-writes.ts";
-import { Recorder } from "../recorder.ts";
-import { highlights, readmeHighlights } from "../report/highlights.ts";
 import { allScenarios } from "./all-scenarios.ts";
-import { compareScenario } from "./compare-scenarios.ts";
+import { deviceStatistics } from "./device-writes.ts";
+import { Recorder } from "./recorder.ts";
+import { highlights, readmeHighlights } from "./report/highlights.ts";
+import { compareScenario } from "./scenarios/compare-scenarios.ts";
 
 const servers = [kvorumServer(), referenceServer()].filter((one) => one !== null);
 const noServer = servers.length === 0 ? "neither Kvorum's server nor etcd is here" : false;
