@@ -6,15 +6,8 @@ import { ListFilter, listView } from "../../ui/list-view.tsx";
 import { Menu } from "../../ui/menu.tsx";
 import { EmptyState, Loaded } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-import {
-  canChange,
-  KeyList,
-  LEASE_ID,
-  type Lease,
-  renew,
-  revoke,
-  seconds,
-} from "./lease-dialogs.tsx";
+import { canChange, KeyList, type Lease, renew, revoke, seconds } from "./lease-dialogs.tsx";
+import { LEASE_ID } from "./lease-input.ts";
 import { useListing } from "./listing.ts";
 
 interface Listing {

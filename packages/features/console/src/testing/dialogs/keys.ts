@@ -50,7 +50,31 @@ async function interruptAndContinue(
   await click("Continue");
 }
 
+/** Replaces the key's JSON value in the editor, without saving it. */
+async function edit({ fixture, name, visit, click, page }: Context, text: string): Promise<void> {
+  await fixture.put({ [name]: '{"a":1}' });
+  await visit(`keys?key=${name}`);
+  await click("Edit");
+  const editor = page.locator(".cm-content[contenteditable=true]");
+  await editor.press("Control+a");
+  await editor.press("Backspace");
+  await page.keyboard.insertText(text);
+}
+
 export const keyScenarios: Scenarios = {
+  async "review-save"(context) {
+    const { fixture, name } = context;
+    await edit(context, "{");
+    await context.click("Save");
+    return { change: () => fixture.put({ [name]: "theirs" }).then(() => "no longer at revision") };
+  },
+  async "save-conflict"(context) {
+    const { fixture, name } = context;
+    await edit(context, '{"a":2}');
+    await fixture.put({ [name]: "theirs" });
+    await context.click("Save");
+    return { change: () => fixture.put({ [name]: "3" }).then((at) => `stored at revision ${at},`) };
+  },
   async "copy-keys"(context) {
     await openCopy(context);
     return writing(context, `${context.name}-copy`);

@@ -17,7 +17,7 @@ export const DIALOG_IDS = [
 
   // Keys and changes
   "copy-keys", "delete-key", "delete-prefix", "import-keys", "restore-keys", "change-delimiter",
-  "undo-operation", "continue-operation", "continue-import",
+  "undo-operation", "continue-operation", "continue-import", "review-save", "save-conflict",
 ] as const;
 
 export type DialogId = (typeof DIALOG_IDS)[number];
