@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { networkProblem, Problem } from "../../../api/problem.ts";
 import { ModelCluster, memoryJournal } from "../../../testing/model-cluster.ts";
 import { applyPlan, deleteAll } from "./apply.ts";
+import type { Write } from "./cluster.ts";
 import { resultOf } from "./describe.ts";
 import { REQUEST_LIFETIME_MS, settle } from "./history.ts";
 import { type Intent, latest, newOperation, type Operation, undoIntent } from "./journal.ts";
@@ -221,4 +222,49 @@ test("a restore keeps the lease of an existing key, unless the key was permanent
     [...model.state().values()].map(({ key, value, lease }) => `${key}=${value} ${lease}`).sort(),
     ["deleted=1 null", "leased=1 new", "permanent=1 null", "same=1 null"],
   );
+});
+
+test("a delayed transaction is recognized while a plan is read, and after an undo has started", async () => {
+  const { model, journal, start, plan, apply, undo } = setUp({ ...FOUR, "a/5": "5", "a/6": "6" });
+  const operation = await apply(start(rename("a/", "a/b/")), {}, 2);
+  const delay = async () => {
+    let writes: readonly Write[] = [];
+    const write = async (sent: readonly Write[]) => {
+      if (sent.length > 4) return await model.write(sent);
+      writes = sent;
+      throw networkProblem(false);
+    };
+    await assert.rejects(applyPlan({ ...model, write }, journal, await plan(operation), () => {}));
+    return () => model.write(writes);
+  };
+  const deliver = await delay();
+  const range = (prefix: string) => deliver().then(() => model.range(prefix));
+  const { steps } = await planOperation({ ...model, range }, journal, operation);
+  assert.deepEqual(
+    steps.map(([copy]) => copy!.key),
+    ["a/b/5", "a/b/6"],
+  );
+
+  const deliverLast = await delay();
+  const undoing = undo(latest(journal, operation));
+  await deliverLast();
+  assert.equal((await apply(undoing)).keys, 6);
+});
+
+test("a new plan updates the counts of the record", async () => {
+  const { model, journal, start, plan, apply } = setUp(FOUR);
+  const copy = await apply(start({ ...rename("a/", "b/"), kind: "copy" } as Intent));
+  model.set({ "a/1": "newer", "a/5": "5", "a/6": "6", "b/6": "theirs" });
+  await plan(copy);
+  assert.equal(resultOf(latest(journal, copy)), "Copied 4 of 5 keys, and skipped 1");
+});
+
+test("an undo skips a whole rename if the key that it overwrote had a lease that has expired", async () => {
+  const { model, run, plan, undo } = setUp({ "a/1": "1", "a/2": "2" });
+  model.set({ "b/1": "lock", "b/2": "lock" }, "L");
+  const undoing = undo(await run(rename("a/", "b/")));
+  model.revoke("L");
+  model.set({ "b/2": "newer" });
+  const { steps, skipped } = await plan(undoing, { includesConflicts: true });
+  assert.deepEqual([steps, skipped], [[], 2]);
 });
