@@ -97,7 +97,9 @@ describe("every dialog", { skip: skipWithoutBrowser }, () => {
     await network.advanceUntil(notice);
     if (kind !== "view") {
       await submit.click();
-      await network.advanceUntil(dialog.getByRole("alert").getByText("Cannot reach the member"));
+      // The clock advances in steps, so the timeout can precede the last retry.
+      const reason = /Cannot reach the member|No response within/;
+      await network.advanceUntil(dialog.getByRole("alert").getByText(reason));
       await assertNoSuccess();
     }
     await network.set("up");
