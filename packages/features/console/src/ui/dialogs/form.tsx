@@ -90,7 +90,14 @@ export function FormDialog(props: FormDialogProps) {
     <ErrorState error={result.error} />
   );
   return (
-    <Frame {...props} {...{ typed, footer }} result={notice} onClose={close} onSubmit={submit} />
+    <Frame
+      {...props}
+      typed={typed}
+      footer={footer}
+      result={notice}
+      onClose={close}
+      onSubmit={() => void submit()}
+    />
   );
 }
 
