@@ -54,6 +54,7 @@ export function Checks({ checks }: { checks: readonly CheckStatus[] }) {
   return (
     <Table
       label="Checks"
+      isStacked
       rows={checks}
       rowKey={({ id }) => id}
       columns={[

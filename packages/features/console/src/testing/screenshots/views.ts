@@ -58,6 +58,8 @@ export const views: readonly View[] = [
   { name: "matrix", path: "access?tab=matrix" },
   { name: "check", path: "access?tab=check&user=checkout&key=flags/new-cart" },
   { name: "maintenance", path: "maintenance" },
+  { name: "callers", path: "callers" },
+  { name: "operations", path: "changes?tab=operations" },
   { name: "doctor", path: "doctor" },
   { name: "audit", path: "audit" },
   { name: "changes", path: "changes", prepare: (page) => page.getByRole("treeitem").first().waitFor() },
