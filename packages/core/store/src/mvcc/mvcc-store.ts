@@ -532,6 +532,9 @@ export class MvccStore implements HistoryReader {
     const index = this.index;
     const id = index.find(bytes, start, end);
     if (id < 0 || !index.findAt(id, revision)) return null;
-    return this.recordAt(index.foundMain, index.foundSub).slice();
+    const record = this.recordAt(index.foundMain, index.foundSub);
+    const copy = this.slab.take(record.length);
+    copy.set(record);
+    return copy;
   }
 }
