@@ -10,6 +10,12 @@ export async function run(call: CommandCall): Promise<number> {
   const { args, flags } = call;
   const request = rangeRequest(args, flags);
   return await withClient(call, async (session, client, options) => {
+    const isPlain = !["stream", "count-only", "print-value-only"].some((name) => flags.bool(name));
+    if (session.format === "protobuf" && isPlain) {
+      const encodedRange = { ...kv.range, decode: (bytes: Uint8Array) => bytes };
+      session.terminal.writeOut(await client.unary(encodedRange, request, options));
+      return;
+    }
     const response = flags.bool("stream")
       ? await rangeStream(client, request, options)
       : await client.unary(kv.range, request, options);
