@@ -138,14 +138,17 @@ test("a lost request claims neither a similar write nor another operation's, and
     new Problem({ code, status: 507, title: "", outcome: "did not happen" });
   await apply(problem("QuotaExceeded"));
   assert.deepEqual(journal.read(), []);
+  model.time = 1000;
   await apply(problem("NoSpace"));
   await apply(networkProblem(false));
+  await apply(problem("QuotaExceeded"));
+  model.set({ backup: "1" });
   await run(rename("a/1", "b", false));
   model.set({ b: null, "a/1": "1" });
   model.set({ b: "similar", "a/1": null });
   model.set({ b: "1", "a/1": "x" });
   model.set({ b: "1", "a/1": null });
-  model.time = REQUEST_LIFETIME_MS;
+  model.time += REQUEST_LIFETIME_MS;
   const settled = await settle(model, journal, operation);
   assert.deepEqual(
     [resultOf(settled), settled.unconfirmed.length],
