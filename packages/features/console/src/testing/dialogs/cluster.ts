@@ -1,4 +1,5 @@
 import { freePorts } from "@kvorum/testkit";
+import type { Member } from "../../pages/backups/types.ts";
 import type { Cluster } from "../../pages/overview/cluster.ts";
 import { type Context, rpc, type Scenarios } from "./scenario.ts";
 
@@ -121,15 +122,17 @@ export const clusterScenarios: Scenarios = {
       change: () => cluster.moveLeader(cluster.members[1]!).then(() => "m2 is already the leader."),
     };
   },
-  async "back-up-now"({ page, visit, click, defer }) {
+  async "back-up-now"({ fixture, page, visit, click, defer }) {
     await visit("backups");
     await click("Back up now");
     return {
       async change() {
         defer(() => page.unrouteAll({ behavior: "ignoreErrors" }));
         // A real failure takes seconds to appear and to clear. See backups.integration.test.ts.
-        const backup = { role: "standby", errors: { segment: "the disk is full" } };
-        const json = { members: [{ id: "1", name: "m1", reachable: true, backup }] };
+        const { members } = await fixture.api<{ members: Member[] }>("GET", "backups/status");
+        const member = members.find(({ backup }) => backup !== null)!;
+        const backup = { ...member.backup, errors: { segment: "the disk is full" } };
+        const json = { members: [{ ...member, backup }] };
         await page.route("**/backups/status", (route) => route.fulfill({ json }));
         return "the disk is full";
       },
