@@ -1,9 +1,9 @@
-/** Drives the console in Chromium, or in Firefox with KVORUM_BROWSER=firefox. All tabs of a process share one browser. */
+/** Drives the console in Chromium. All tabs of a process share one browser. */
 
 import assert from "node:assert/strict";
 import { findProgram, skipWithout } from "@kvorum/testkit";
 import axe from "axe-core";
-import { type Browser, chromium, firefox, type Page, type Request } from "playwright-core";
+import { type Browser, chromium, type Page, type Request } from "playwright-core";
 
 export const skipWithoutBrowser = skipWithout("chromium");
 
@@ -19,12 +19,6 @@ const ACTION_TIMEOUT_MS = 45_000;
 export const NAMED_HOST = "console.kvorum.test";
 
 export function launchBrowser(): Promise<Browser> {
-  if (process.env["KVORUM_BROWSER"] === "firefox") {
-    const executablePath = findProgram("firefox") ?? findProgram("firefox-esr");
-    assert.ok(executablePath, "Firefox is not on the PATH");
-    // This channel drives an unmodified Firefox through WebDriver BiDi.
-    return firefox.launch({ channel: "moz-firefox", executablePath });
-  }
   return chromium.launch({
     executablePath: findProgram("chromium")!,
     chromiumSandbox: process.getuid?.() !== 0,
