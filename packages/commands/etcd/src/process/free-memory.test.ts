@@ -3,17 +3,17 @@ import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import { releaseFreeMemory } from "./free-memory.ts";
 
-test("free memory is released periodically, except while the member is busy", () => {
+test("free memory is released periodically, and ever more rarely while the member is busy", () => {
   const timers = new FakeTime();
   let [activeMs, count] = [0, 0];
   const ports = { timers, activeMs: () => activeMs, loadTrimmer: () => () => count++ };
   releaseFreeMemory({ debug: assert.fail }, ports);
-  const counts = [25, 2250, 2250, 25].map((busyMs) => {
+  const counts = [25, 2250, 2250, 2250, 2250, 2250, 2250, 25].map((busyMs) => {
     activeMs += busyMs;
     timers.advance(2500);
     return count;
   });
-  assert.deepEqual(counts, [1, 1, 1, 2]);
+  assert.deepEqual(counts, [1, 2, 3, 3, 4, 4, 4, 5]);
 });
 
 test("a C library without malloc_trim is reported once", () => {

@@ -10,7 +10,10 @@ import { allocatorTrimmer } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 
 const INTERVAL_MS = 2500;
-/** A busier member would reuse the pages immediately, and pay a page fault for each. */
+/**
+ * A busier member would reuse the pages immediately, and pay a page fault for each. It releases them
+ * only at doubling intervals, because the start of a load leaves the memory of many compilations.
+ */
 const MAX_UTILIZATION = 0.5;
 
 export interface AllocatorPorts {
@@ -29,6 +32,7 @@ const systemPorts: AllocatorPorts = {
 
 export function releaseFreeMemory(log: Pick<Logger, "debug">, ports = systemPorts): void {
   let trim: (() => void) | undefined;
+  let busyCount = 0;
   const schedule = (): void => {
     const beforeMs = ports.activeMs();
     ports.timers.after(INTERVAL_MS, () => {
@@ -38,7 +42,9 @@ export function releaseFreeMemory(log: Pick<Logger, "debug">, ports = systemPort
         log.debug("cannot return free memory to the OS", { error: messageOf(error) });
         return;
       }
-      if (ports.activeMs() - beforeMs < MAX_UTILIZATION * INTERVAL_MS) trim();
+      const isBusy = ports.activeMs() - beforeMs >= MAX_UTILIZATION * INTERVAL_MS;
+      busyCount = isBusy ? busyCount + 1 : 0;
+      if (!isBusy || Number.isInteger(Math.log2(busyCount))) trim();
       schedule();
     });
   };

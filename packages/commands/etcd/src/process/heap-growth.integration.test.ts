@@ -16,10 +16,10 @@ test("the growth is at most an eighth of the heap limit", () => {
   assert.equal(growthPercent(16 * MIB, 48 * MIB), AUTOMATIC);
 });
 
-test("only a small heap under a light load is collected early or shrunk", () => {
+test("only a small heap is collected early, and only under a light load is it shrunk", () => {
   const light = { isHeavy: false, limitBytes: 4096 * MIB, liveBytes: 20 * MIB, grownBytes: 0 };
   const changed = (state: object) =>
-    heapFlags({ ...light, youngBytes: 4 * MIB, ...state })
+    heapFlags({ ...light, elapsedMs: 0, youngBytes: 4 * MIB, ...state })
       .slice(1)
       .filter(({ value, defaultValue }) => value !== defaultValue)
       .map(({ name }) => name.split("-")[0]);
@@ -28,7 +28,11 @@ test("only a small heap under a light load is collected early or shrunk", () => 
   assert.deepEqual(changed({ grownBytes: 10 * MIB }), ["semi", "incremental"]);
   const afterBurst = { youngBytes: 32 * MIB, grownBytes: 50 * MIB };
   assert.deepEqual(changed(afterBurst), ["semi", "incremental", "optimize"]);
-  assert.deepEqual(changed({ ...afterBurst, isHeavy: true }), []);
+  const heavy = { ...afterBurst, isHeavy: true };
+  assert.deepEqual(changed({ ...heavy, youngBytes: 16 * MIB }), []);
+  assert.deepEqual(changed(heavy), ["semi"]);
+  assert.deepEqual(changed({ ...heavy, liveBytes: 64 * MIB }), []);
+  assert.deepEqual(changed({ ...heavy, elapsedMs: 5000 }), ["semi", "incremental"]);
   assert.deepEqual(changed({ ...afterBurst, liveBytes: 500 * MIB }), []);
 });
 

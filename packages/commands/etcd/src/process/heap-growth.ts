@@ -1,8 +1,8 @@
 /**
  * Gives V8 as much space for garbage as the load needs. See docs/decisions/0014-heap-growth.md.
  *
- * Under a heavy load, the young generation grows to the launcher's limit, and full collections are
- * spaced out. Under a light load, the young generation is small, and a few megabytes of growth start
+ * Under a heavy load, the young generation grows, and full collections are spaced
+ * out. Under a light load, the young generation is small, and a few megabytes of growth start
  * an incremental collection.
  */
 
@@ -23,10 +23,17 @@ const MAX_GROWTH_SHARE = 1 / 8;
 /** A lower percentage could be less than V8 would choose. */
 const MIN_PERCENT = 50;
 
-/** Under a light load, a collection starts after growth by this share of the live heap. */
-const LIGHT_GROWTH_SHARE = 0.4;
+/** A collection starts early after growth by this share of the live heap. */
+const EARLY_GROWTH_SHARE = 0.4;
 /** The size of the young generation under a light load. V8 counts both of its halves. */
 const LIGHT_YOUNG_BYTES = 4 * MIB;
+/** Under a heavy load, it grows to this size or to that of the live heap. More has no measurable benefit. */
+const HEAVY_YOUNG_BYTES = 32 * MIB;
+/**
+ * Under a heavy load, an early collection also waits this long for each MiB of the live heap, so that
+ * it takes about 1 % of the time.
+ */
+const HEAVY_INTERVAL_MS_PER_MIB = 150;
 /** An idle process has too few collections to notice from them that its load has passed. */
 const CHECK_INTERVAL_MS = 5000;
 
@@ -37,6 +44,8 @@ export interface HeapState {
   readonly liveBytes: number;
   /** The growth of the old generation and of buffers since then. */
   readonly grownBytes: number;
+  /** The time since then. */
+  readonly elapsedMs: number;
   readonly youngBytes: number;
 }
 
@@ -48,13 +57,16 @@ export function growthPercent(liveBytes: number, limitBytes: number): number {
 }
 
 export function heapFlags(state: HeapState): V8Flag[] {
-  const { isHeavy, limitBytes, liveBytes, grownBytes, youngBytes } = state;
+  const { isHeavy, limitBytes, liveBytes, grownBytes, elapsedMs, youngBytes } = state;
   const percent = growthPercent(liveBytes, limitBytes);
   // A large heap is left to V8: its collections are expensive, and these savings are small next to it.
-  const isLight = !isHeavy && percent !== AUTOMATIC;
-  const mustShrink = isLight && youngBytes > 1.5 * LIGHT_YOUNG_BYTES;
-  const mustCollect = mustShrink || (isLight && grownBytes > LIGHT_GROWTH_SHARE * liveBytes);
-  const mayGrow = !isLight || youngBytes < 0.75 * LIGHT_YOUNG_BYTES;
+  const isSmall = percent !== AUTOMATIC;
+  const mustShrink = isSmall && !isHeavy && youngBytes > 1.5 * LIGHT_YOUNG_BYTES;
+  const mayCollect = !isHeavy || elapsedMs > (HEAVY_INTERVAL_MS_PER_MIB * liveBytes) / MIB;
+  const mustCollect =
+    mustShrink || (isSmall && mayCollect && grownBytes > EARLY_GROWTH_SHARE * liveBytes);
+  const wantedYoungBytes = isHeavy ? Math.max(HEAVY_YOUNG_BYTES, liveBytes) : LIGHT_YOUNG_BYTES;
+  const mayGrow = !isSmall || youngBytes < 0.75 * wantedYoungBytes;
   return [
     { name: GROWTH_FLAG, value: percent, defaultValue: AUTOMATIC },
     { name: "semi-space-growth-factor", value: mayGrow ? 2 : 1, defaultValue: 2 },
@@ -72,6 +84,7 @@ export function fitHeapToLoad(v8: Pick<V8Flags, "set">): void {
   const load = new HeapLoad(performance.now());
   let previous = heapSizes();
   let collected = previous;
+  let collectedMs = performance.now();
   let idleMs = performance.nodeTiming.idleTime;
   const adjust = (kinds: readonly number[]): void => {
     const [nowMs, sizes] = [performance.now(), heapSizes()];
@@ -81,7 +94,7 @@ export function fitHeapToLoad(v8: Pick<V8Flags, "set">): void {
     load.collected((minorCount * sizes.youngBytes) / 2, nowMs);
     if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) {
       load.collected(Math.max(0, previous.retainedBytes - sizes.retainedBytes), nowMs);
-      collected = sizes;
+      [collected, collectedMs] = [sizes, nowMs];
     }
     // Buffers are freed in the background, so a collection's result may show only later.
     if (sizes.retainedBytes < collected.retainedBytes) collected = sizes;
@@ -91,6 +104,7 @@ export function fitHeapToLoad(v8: Pick<V8Flags, "set">): void {
       limitBytes,
       liveBytes: collected.oldBytes,
       grownBytes: sizes.retainedBytes - collected.retainedBytes,
+      elapsedMs: nowMs - collectedMs,
       youngBytes: sizes.youngBytes,
     });
     for (const flag of flags) v8.set(flag);
