@@ -6,7 +6,7 @@
  * The `Buffer` global is used internally for speed and appears in no signature.
  */
 
-import { latin1Slice } from "./node-internals.ts";
+import { latin1Slice, utf8Slice } from "./node-internals.ts";
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -29,9 +29,22 @@ export function latin1ToBytes(text: string): Uint8Array {
   return bytes;
 }
 
+/**
+ * Like `latin1ToBytes`, but faster for a long text, because the result may share its memory with
+ * other buffers. Use it only for bytes that are read and then dropped.
+ */
+export function latin1ToPooledBytes(text: string): Uint8Array {
+  return text.length > SHORT_TEXT_CHARS ? Buffer.from(text, "latin1") : latin1ToBytes(text);
+}
+
 /** Decodes UTF-8. Malformed sequences become U+FFFD. */
 export function bytesToUtf8(bytes: Uint8Array): string {
   return textDecoder.decode(bytes);
+}
+
+/** Like `bytesToUtf8`, but keeps a leading byte order mark, as `Buffer.toString` does. */
+export function bytesToUtf8WithBom(bytes: Uint8Array, start = 0): string {
+  return utf8Slice.call(bytes, Math.min(start, bytes.length), bytes.length);
 }
 
 export function utf8ToBytes(text: string): Uint8Array {

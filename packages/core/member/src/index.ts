@@ -3,6 +3,7 @@
 export { OutdatedRelease } from "./cluster/cluster-version.ts";
 export { MemberRemoved } from "./cluster/self-removal.ts";
 export { releaseRejection } from "./cluster/version-monitor.ts";
+export { CallbackWaiter } from "./common/callback-waiter.ts";
 export { type EntryPhases, EntryTimes } from "./common/entry-times.ts";
 export type {
   IsolationState,

@@ -8,6 +8,7 @@ import {
   memberIdText,
 } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
+import { CallbackWaiter } from "../common/callback-waiter.ts";
 import type { KeyspaceSettled, KeyspaceWriting, RequestOrigin } from "../common/interfaces.ts";
 import { MAX_KEYSPACE_ENTRY_BYTES } from "../common/limits.ts";
 import type { Proposer } from "../log/proposer.ts";
@@ -53,14 +54,12 @@ export class KeyspaceProposals implements KeyspaceWriting {
     }
     this.#options.proposer.proposeEntry(
       (id) => encodeKeyspaceRequest(requestIdOf(id), request),
-      {
+      new CallbackWaiter({
         origin,
-        get isWanted() {
-          return isWanted();
-        },
+        isWanted,
         settled: ({ keyspace }) => settled(null, keyspace),
         failed: (error) => settled(error, null),
-      },
+      }),
       MAX_KEYSPACE_ENTRY_BYTES,
     );
   }

@@ -34,8 +34,9 @@ export class RequestPipeline {
   #isPaused = false;
 
   static of(socket: Socket): RequestPipeline {
-    if (!pipelines.has(socket)) pipelines.set(socket, new RequestPipeline(socket));
-    return pipelines.get(socket)!;
+    let pipeline = pipelines.get(socket);
+    if (pipeline === undefined) pipelines.set(socket, (pipeline = new RequestPipeline(socket)));
+    return pipeline;
   }
 
   private constructor(socket: Socket) {
@@ -80,7 +81,7 @@ export class RequestPipeline {
 
   #run(response: ServerResponse, start: () => void): void {
     this.#running = response;
-    response.once("close", this.#onResponseClosed);
+    response.on("close", this.#onResponseClosed);
     // Node.js itself responds to some requests, and such a response may still hold the socket.
     if (response.socket === null) response.once("socket", () => process.nextTick(start));
     else if (this.#socket.writable) start();

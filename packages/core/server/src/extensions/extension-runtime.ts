@@ -15,7 +15,7 @@ import {
   messageOf,
   type Timers,
 } from "@kvorum/base";
-import type { CallContext, GrpcRoutes, Peer } from "@kvorum/http2";
+import type { CallContext, GrpcRoutes } from "@kvorum/http2";
 import { EntryTimes } from "@kvorum/member";
 import type { MaintenanceRequest, MaintenanceResult, PeerRequests } from "@kvorum/peer";
 import { GrpcStatus, RequestError } from "@kvorum/proto";
@@ -94,8 +94,6 @@ export class ExtensionRuntime {
   /** Registrations that are deferred until the member is open. */
   readonly #onAttach: Registration[] = [];
   readonly #stopping = new AbortController();
-  /** The extension that opened each local call. */
-  readonly #apis = new WeakMap<Peer, string>();
   readonly #provided = new Map<object, readonly unknown[]>();
   readonly #ready: Promise<void>;
   #needsPhases = false;
@@ -157,7 +155,9 @@ export class ExtensionRuntime {
     for (const register of this.#onAttach) register(member, serviceRoutes);
     const intercept = (call: CallContext) => {
       if (this.#chain.isIdle) return null;
-      const api = this.#apis.get(call.peer) ?? (call instanceof GatewayCall ? "gateway" : "grpc");
+      const { peer } = call;
+      const remoteApi = call instanceof GatewayCall ? "gateway" : "grpc";
+      const api = peer instanceof ExtensionPeer ? peer.api : remoteApi;
       const interception = new Interception();
       const request = new CallRequest(api, call, member.callers, interception);
       return this.#chain.run(request, interception) ? interception : null;
@@ -341,15 +341,13 @@ export class ExtensionRuntime {
       const { status, message } = routes.unknownPathFailure(path);
       throw new LocalCallError(status, message);
     }
-    const origin = originOf(member, caller);
-    if (!this.#chain.isEmpty) this.#apis.set(origin.peer, api);
-    return new LocalCall(route, origin);
+    return new LocalCall(route, originOf(member, caller, api));
   }
 }
 
-function originOf(member: GrpcMember, caller: LocalCaller): LocalCallOrigin {
+function originOf(member: GrpcMember, caller: LocalCaller, api?: string): LocalCallOrigin {
   const { address = "local", admit, identity, maxResponseBytes, metadata = [] } = caller;
-  const peer = new ExtensionPeer(address);
+  const peer = new ExtensionPeer(address, api);
   if (identity !== undefined) member.callers.assign(peer, identity);
   return {
     peer,

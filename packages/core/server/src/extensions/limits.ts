@@ -28,3 +28,6 @@ export const FAILURE_LOG_INTERVAL_MS = 1000;
 export const MAX_STATUS_SECTION_BYTES = 8192;
 /** A member that does not send its status within this time is reported as unreachable. */
 export const STATUS_TIMEOUT_MS = 2000;
+
+/** The number of users whose list of permissions is kept for extensions. */
+export const MAX_CACHED_USERS = 128;

@@ -3,7 +3,7 @@
 import { CorruptionError, type Requester } from "@kvorum/base";
 import type { CallContext } from "@kvorum/http2";
 import { type MemberStatus, minLeaseTtlSeconds, type StreamedDatabase } from "@kvorum/member";
-import { authpb, type etcdserverpb, RequestError } from "@kvorum/proto";
+import { type authpb, type etcdserverpb, RequestError } from "@kvorum/proto";
 import type { FileSystem } from "@kvorum/storage";
 import type { KeyBrowser, TxnPreview } from "@kvorum/store";
 import { withoutBearer } from "../auth/callers.ts";
@@ -19,6 +19,7 @@ import type { HttpExchange } from "../http/exchange.ts";
 import type { GrpcMember } from "../member/grpc-member.ts";
 import type { RemoteSender } from "../services/local-call.ts";
 import { Accounts } from "../v2/accounts.ts";
+import { type UserAccess, UserAccessCache } from "./user-access.ts";
 
 export interface LocalCaller {
   /**
@@ -46,21 +47,10 @@ export interface LocalCaller {
   readonly sender?: RemoteSender | undefined;
 }
 
-export interface UserAccess {
-  readonly user: string;
-  readonly isRoot: boolean;
-  readonly roles: readonly string[];
-  readonly permissions: readonly {
-    readonly key: Uint8Array;
-    readonly rangeEnd: Uint8Array;
-    readonly read: boolean;
-    readonly write: boolean;
-  }[];
-}
-
 export class ReplicaView {
   readonly #member: GrpcMember;
   readonly #passwords: Passwords;
+  readonly #access = new UserAccessCache();
   readonly #contextOf: (caller: LocalCaller) => Pick<CallContext, "metadata" | "peer">;
 
   constructor(
@@ -134,6 +124,7 @@ export class ReplicaView {
     KeyBrowser,
     | "seek"
     | "visitLive"
+    | "visitEntries"
     | "read"
     | "changeBefore"
     | "newestChange"
@@ -147,6 +138,8 @@ export class ReplicaView {
     valueBytes: (key) => this.#browse((keys) => keys.valueBytes(key)),
     seek: (range, revision) => this.#browse((keys) => keys.seek(range, revision)),
     visitLive: (range, at, visit) => this.#browse((keys) => keys.visitLive(range, at, visit)),
+    visitEntries: (range, revision, visit) =>
+      this.#browse((keys) => keys.visitEntries(range, revision, visit)),
     newestChange: (range, revision) => this.#browse((keys) => keys.newestChange(range, revision)),
     latestChanges: (range, bounds) => this.#browse((keys) => keys.latestChanges(range, bounds)),
     read: (key, revision) => this.#browse((keys) => keys.read(key, revision)),
@@ -378,20 +371,10 @@ export class ReplicaView {
 
   /** Resolves with the caller's roles and permissions, or with null while auth is off. */
   async accessOf(caller: LocalCaller): Promise<UserAccess | RequestError | null> {
+    if (!this.isAuthEnabled) return null;
     const user = await this.#userOf(caller);
     if (typeof user !== "string") return user;
-    const { auth } = this.#member.store;
-    const roles = auth.user(user)?.roles ?? [];
-    const { READ, WRITE } = authpb.PermissionType;
-    const permissions = roles
-      .flatMap((role) => auth.role(role)?.keyPermission ?? [])
-      .map(({ key, rangeEnd, permType }) => ({
-        key,
-        rangeEnd,
-        read: permType !== WRITE,
-        write: permType !== READ,
-      }));
-    return { user, isRoot: roles.includes("root"), roles, permissions };
+    return this.#access.get(this.#member.store.auth, user);
   }
 
   /** Resolves with the caller's user name, or with null while auth is off. */

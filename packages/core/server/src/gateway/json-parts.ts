@@ -7,7 +7,7 @@
 
 import { assert, concatBytes, EMPTY_BYTES } from "@kvorum/base";
 import type { FieldDescriptor, MessageDescriptor } from "@kvorum/proto";
-import { elementToJson, encodeBase64, fieldToJson } from "./proto-to-json.ts";
+import { elementToJson, fieldToJson } from "./proto-to-json.ts";
 
 const LENGTH_DELIMITED = 2;
 /** Message bytes converted per output chunk. A multiple of three, for base64. */
@@ -150,7 +150,7 @@ export class JsonParts {
     this.#lead(position);
     this.#text += '"';
     for (let start = 0; start < content.length; start += PIECE_BYTES) {
-      this.#text += encodeBase64(content.subarray(start, start + PIECE_BYTES));
+      this.#text += content.subarray(start, start + PIECE_BYTES).toBase64();
       yield this.#take();
     }
     this.#text += '"';

@@ -70,7 +70,7 @@ function valueToJson(field: FieldDescriptor, value: unknown): string {
       assert(field.message !== null, `message field ${field.name} has no descriptor`);
       return messageToJson(field.message(), value as object);
     case "bytes":
-      return `"${encodeBase64(value as Uint8Array)}"`;
+      return `"${(value as Uint8Array).toBase64()}"`;
     case "string":
       return JSON.stringify(value);
     case "enum":
@@ -83,10 +83,6 @@ function valueToJson(field: FieldDescriptor, value: unknown): string {
     case "uint32":
       return String(value);
   }
-}
-
-export function encodeBase64(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
 }
 
 /** Converts one encoded element of a repeated message or bytes field to JSON. */

@@ -103,8 +103,9 @@ export class RequestReader {
     this.#options.exchange.readBody({
       onChunk: (chunk) => {
         if (this.#isClosed || this.#input !== "open" || this.#request !== null) return;
-        this.#restartStallTimer();
         this.#upload.progress += chunk.length;
+        if (this.#upload.hasArrived) this.#stopStallTimer();
+        else this.#restartStallTimer();
         this.#pace(chunk.length);
         this.#body.push(chunk);
         this.#read();

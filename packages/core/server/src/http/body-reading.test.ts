@@ -61,6 +61,7 @@ test("a body is rejected as soon as it exceeds its limit, and the connection the
     const events: unknown[] = [];
     const exchange: Partial<HttpExchange> = {
       remoteAddress: "here",
+      header: () => undefined,
       setHeader: (name, value) => void events.push(`${name}: ${value}`),
       onGone: () => {},
       readBody: (reader) => {

@@ -58,10 +58,10 @@ export class HttpEndpoint {
   readonly server: Server;
   readonly #options: HttpEndpointOptions;
   readonly #sockets = new Set<Duplex>();
-  /** The last pending response on each socket. */
-  readonly #responses = new WeakMap<Duplex, ServerResponse>();
+  /** The last pending response on each socket. Deleting entries would make V8 rehash the map often. */
+  readonly #responses = new WeakMap<Duplex, ServerResponse | undefined>();
   /** The exchange that has started last on each socket, while a response is pending. */
-  readonly #exchanges = new WeakMap<Duplex, HttpExchange>();
+  readonly #exchanges = new WeakMap<Duplex, HttpExchange | undefined>();
   /**
    * For each WebSocket, the number of bytes that its socket had read at the time of the upgrade.
    */
@@ -97,21 +97,19 @@ export class HttpEndpoint {
       this.#headers.parsed(request);
       if (options.direct?.(request, response) === true) return;
       const exchange = new NodeExchange(request, response, MAX_QUEUED_OUTPUT_BYTES);
-      this.#responses.set(request.socket, response);
-      const isLast = (): boolean => this.#responses.get(request.socket) === response;
-      response.once("close", () => {
-        if (!isLast()) return;
-        this.#responses.delete(request.socket);
-        this.#exchanges.delete(request.socket);
+      const { socket } = request;
+      this.#responses.set(socket, response);
+      response.on("close", () => {
+        if (this.#responses.get(socket) !== response) return;
+        this.#responses.set(socket, undefined);
+        this.#exchanges.set(socket, undefined);
       });
       if (this.#isClosing) closeAfter(response);
-      response.once("finish", () => {
-        const { socket } = request;
-        if ((this.#isClosing || socket.readableEnded) && isLast()) socket.destroySoon();
+      response.on("finish", () => {
+        const mustClose = this.#isClosing || socket.readableEnded;
+        if (mustClose && this.#responses.get(socket) === response) socket.destroySoon();
       });
-      RequestPipeline.of(request.socket).add(response, () =>
-        this.#handle(request.socket, exchange),
-      );
+      RequestPipeline.of(socket).add(response, () => this.#handle(socket, exchange));
     });
     this.server.on("clientError", (error, duplex) => {
       const socket = duplex as Socket;
@@ -159,7 +157,7 @@ export class HttpEndpoint {
     after: (delayMs: number, callback: () => void) => { cancel(): void },
   ): Promise<void> {
     this.endConnections();
-    const busy = [...this.#sockets].filter((one) => one.writableEnded || this.#responses.has(one));
+    const busy = [...this.#sockets].filter((one) => one.writableEnded || this.#responses.get(one));
     // This also stops the header timer. There is no listener to close.
     closeHttpServer(this.server, busy as Socket[]);
     if (this.#sockets.size === 0) return Promise.resolve();
@@ -259,7 +257,7 @@ export class HttpEndpoint {
 
   /** Closes a connection immediately, because only that frees the headers in its parser. */
   #evict(socket: Socket): void {
-    if (socket.writable && !this.#responses.has(socket)) {
+    if (socket.writable && !this.#responses.get(socket)) {
       socket.write("HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n\r\n");
     }
     socket.destroy();

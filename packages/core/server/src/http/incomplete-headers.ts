@@ -13,6 +13,7 @@ import { IncompleteRequests } from "./incomplete-requests.ts";
 
 /** Ends the headers and a chunked body. Incomplete headers cannot contain it. */
 const BLANK_LINE = "\r\n\r\n";
+const REQUEST_LINE_BYTES = `  HTTP/1.1${BLANK_LINE}`.length;
 
 interface Connection {
   /** Bytes received that belong to no parsed request. Negative while a body is arriving. */
@@ -70,7 +71,7 @@ export class IncompleteHeaders {
     const connection = this.#connections.get(request.socket);
     if (connection === undefined) return;
     connection.request = request;
-    let bytes = `${request.method} ${request.url} HTTP/1.1${BLANK_LINE}`.length;
+    let bytes = request.method!.length + request.url!.length + REQUEST_LINE_BYTES;
     // A name is followed by ": ", and a value by CRLF.
     for (const text of request.rawHeaders) bytes += text.length + 2;
     connection.unparsedBytes -= bytes + Number(request.headers["content-length"] ?? 0);
@@ -88,6 +89,7 @@ function heldBytes(connection: Connection, chunk: Buffer): number {
   if (connection.request === null) return connection.unparsedBytes;
   if (!connection.request.complete) return 0;
   connection.request = null;
+  if (connection.unparsedBytes === 0) return 0;
   // The next request starts within this chunk, so errors of the estimate do not accumulate.
   const blankLine = chunk.lastIndexOf(BLANK_LINE);
   const maxBytes = chunk.length - (blankLine < 0 ? 0 : blankLine + BLANK_LINE.length);

@@ -46,7 +46,9 @@ export class IncompleteRequests {
 
   #set(request: IncompleteRequest, bytes: number): void {
     const { remoteAddress } = request;
-    const shares: Shares = this.#clients.get(remoteAddress) ?? new Map();
+    const known = this.#clients.get(remoteAddress);
+    if (known === undefined && bytes === 0) return;
+    const shares: Shares = known ?? new Map();
     this.#heldBytes += bytes - (shares.get(request) ?? 0);
     if (bytes > 0) shares.set(request, bytes);
     else shares.delete(request);

@@ -1,6 +1,6 @@
 /** Adapts a request from Node's HTTP/1.1 server to HttpExchange. */
 
-import type { IncomingMessage, ServerResponse } from "node:http";
+import { type IncomingMessage, type ServerResponse, validateHeaderValue } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import {
@@ -29,6 +29,8 @@ export class NodeExchange implements HttpExchange {
   #hasStoppedReading = false;
   /** Callbacks to run when the client disconnects. */
   readonly #watchers: (() => void)[] = [];
+  /** The names and values of the response's headers. Node.js takes a list faster than single headers. */
+  readonly #fields: string[] = [];
 
   /**
    * @param maxQueuedBytes - write() returns false if more than this many bytes of output are unsent
@@ -43,7 +45,7 @@ export class NodeExchange implements HttpExchange {
       this.#isGone = true;
       for (const watcher of this.#watchers.splice(0)) watcher();
     };
-    response.once("close", ended);
+    response.on("close", ended);
     // Go's server sends a Connection header only when closing, or to an HTTP/1.0 client.
     const keepsAlive = !/close/i.test(request.headers.connection ?? "");
     if (request.httpVersion === "1.1" && keepsAlive) response.removeHeader("Connection");
@@ -134,31 +136,44 @@ export class NodeExchange implements HttpExchange {
   }
 
   setHeader(name: string, value: string): void {
-    if (!this.#response.headersSent) this.#response.setHeader(name, value);
+    validateHeaderValue(name, value);
+    const at = this.#indexOfField(name);
+    this.#fields[at] = name;
+    this.#fields[at + 1] = value;
+  }
+
+  /** Returns the length of the list if the header is not set. */
+  #indexOfField(name: string): number {
+    const fields = this.#fields;
+    let at = 0;
+    while (at < fields.length && !isSameName(fields[at]!, name)) at += 2;
+    return at;
   }
 
   respond(status: number, body: string | Uint8Array, options?: { isChunked?: boolean }): void {
     if (this.#isDone) return;
     this.#isDone = true;
-    const response = this.#response;
-    const bytes = typeof body === "string" ? Buffer.from(body, "utf8") : body;
-    if (options?.isChunked === true) response.setHeader("Transfer-Encoding", "chunked");
-    else if (!response.hasHeader("Content-Length")) {
-      response.setHeader("Content-Length", bytes.length);
-    }
+    // Node.js writes a latin1 string together with the headers, which is faster for a short body.
+    const isShortAscii =
+      typeof body === "string" &&
+      body.length <= MAX_JOINED_BODY_BYTES &&
+      Buffer.byteLength(body) === body.length;
+    const data = typeof body === "string" && !isShortAscii ? Buffer.from(body, "utf8") : body;
+    if (options?.isChunked === true) this.setHeader("Transfer-Encoding", "chunked");
+    else if (this.#indexOfField("Content-Length") === this.#fields.length)
+      this.#fields.push("Content-Length", String(data.length));
     this.#closeAfterUnreadBody();
-    response.statusCode = status;
-    response.end(bytes);
+    this.#response.writeHead(status, this.#fields).end(data, "latin1");
   }
 
   begin(status: number): void {
     if (this.#isDone || this.#response.headersSent) return;
-    this.#response.statusCode = status;
-    this.#response.flushHeaders();
+    this.#response.writeHead(status, this.#fields).flushHeaders();
   }
 
   write(data: string | Uint8Array): boolean {
     if (this.#isDone) return true;
+    this.begin(200);
     // Unless the socket is corked already, recent Node.js versions merge the writes of one tick into
     // one HTTP chunk. Some clients parse each chunk as one message.
     const { socket } = this.#response;
@@ -174,6 +189,7 @@ export class NodeExchange implements HttpExchange {
   }
 
   end(): void {
+    if (!this.#response.headersSent) this.respond(200, "");
     if (this.#isDone) return;
     this.#isDone = true;
     this.#response.end();
@@ -214,11 +230,12 @@ export class NodeExchange implements HttpExchange {
    */
   #closeAfterUnreadBody(): void {
     const request = this.#request;
+    if (request.complete) return;
     const announces =
       request.headers["transfer-encoding"] !== undefined ||
       Number(request.headers["content-length"] ?? 0) > MAX_DRAINED_BYTES;
-    if (request.complete || !announces) return;
-    this.#response.setHeader("Connection", "close");
+    if (!announces) return;
+    this.setHeader("Connection", "close");
     const { socket } = request;
     overrideHttpClose(socket, () => {
       let droppedBytes = 0;
@@ -232,6 +249,13 @@ export class NodeExchange implements HttpExchange {
       socket.end();
     });
   }
+}
+
+/** Node.js copies a string of up to 16 KiB, including the headers, without allocating. */
+const MAX_JOINED_BODY_BYTES = 12 * 1024;
+
+function isSameName(a: string, b: string): boolean {
+  return a.length === b.length && (a === b || a.toLowerCase() === b.toLowerCase());
 }
 
 /** A body of up to this size is drained so that the connection can be reused. */

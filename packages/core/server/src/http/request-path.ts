@@ -27,7 +27,12 @@ export function parseTarget(target: string): RequestPath | null {
  */
 export function pathBytesOf(target: string): string {
   const rawPath = splitTarget(target)?.rawPath ?? "";
-  return unescapePath(Buffer.from(rawPath, "utf8").toString("latin1"));
+  return unescapePath(utf8BytesOf(rawPath));
+}
+
+/** Returns the UTF-8 encoding as a binary string with one character per byte. */
+export function utf8BytesOf(text: string): string {
+  return /[\x80-\uffff]/.test(text) ? Buffer.from(text, "utf8").toString("latin1") : text;
 }
 
 function splitTarget(target: string): { readonly rawPath: string; readonly query: string } | null {
@@ -51,6 +56,7 @@ function splitTarget(target: string): { readonly rawPath: string; readonly query
  * already have been validated.
  */
 function unescapePath(text: string): string {
+  if (!text.includes("%")) return text;
   return text.replaceAll(/%([0-9a-fA-F]{2})/g, (_all, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 16)),
   );

@@ -44,7 +44,7 @@ export class RouteTable {
   }
 
   find(path: string): HttpRoute | undefined {
-    return this.#routes.get(this.#routes.has(path) ? path : this.#prefixOf(path));
+    return this.#routes.get(path) ?? this.#routes.get(this.#prefixOf(path));
   }
 
   /** Whether appending a slash to `path` yields a registered prefix. */

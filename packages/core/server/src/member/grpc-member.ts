@@ -8,6 +8,7 @@
 import type { UnaryCall } from "@kvorum/http2";
 import {
   type Bootstrap,
+  CallbackWaiter,
   type KeyspaceWriting,
   Member,
   type MemberDirectories,
@@ -172,16 +173,15 @@ export class GrpcMember implements ServedMember {
   }
 
   propose: ServedMember["propose"] = (field, request, settled, isWanted = () => true) => {
-    this.replica.proposals.propose(field, request, {
-      get isWanted() {
-        return isWanted();
-      },
+    const waiter = new CallbackWaiter({
+      isWanted,
       settled: ({ error, response }) => {
         if (response !== null) settled(null, response);
         else settled(error ?? new RequestError("Stopped"), null);
       },
       failed: (error) => settled(error, null),
     });
+    this.replica.proposals.propose(field, request, waiter);
   };
 
   proposeKeyspace(...request: Parameters<KeyspaceWriting["propose"]>): void {

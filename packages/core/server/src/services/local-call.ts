@@ -143,13 +143,16 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
 
   unary(request: Uint8Array): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
-      this.#wake = () => {
+      // V8 allocates a function literal that is assigned to a property in the old generation, which
+      // would keep every request alive until a full garbage collection.
+      const settle = (): void => {
         const message = this.#responses[0];
         if (message !== undefined) resolve(message);
         else reject(this.#error ?? new LocalCallError(GrpcStatus.Canceled, "context canceled"));
       };
+      this.#wake = settle;
       if (this.isOpen) this.write(request);
-      else this.#wake();
+      else settle();
     });
   }
 

@@ -37,7 +37,7 @@ export class Form {
 
   *#readAll(texts: readonly ByteText[]): Generator<void, void> {
     let failure: FormError | null = null;
-    for (const text of texts) failure ??= yield* this.#read(text);
+    for (const text of texts) if (text !== "") failure ??= yield* this.#read(text);
     if (failure !== null) throw failure;
   }
 

@@ -69,7 +69,7 @@ export function readKeyRequest(options: {
   }
   // Normalize the key first, so that `..` cannot escape the root directory of the user keys.
   const path = cleanPath(USER_ROOT + cleanPath(options.key));
-  if (path.split("/").length > MAX_KEY_PARTS) {
+  if (path.length >= MAX_KEY_PARTS && path.split("/").length > MAX_KEY_PARTS) {
     const advice = "read or delete a deeper one through a parent, with recursive=true";
     throw new KeyRequestError(
       "invalidField",

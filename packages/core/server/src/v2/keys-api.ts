@@ -52,17 +52,19 @@ export class KeysApi {
   #delivered: { readonly event: KeyspaceEvent; readonly texts: readonly string[] } | null = null;
 
   readonly #deliveries: WorkQueue<Delivery>;
+  readonly #clusterId: string;
 
   constructor(options: KeysApiOptions) {
     this.#options = options;
+    this.#clusterId = memberIdText(options.member.clusterId);
     this.#deliveries = new WorkQueue(options.scheduler, "events", (deliver) => deliver());
   }
 
   /** @param key - the path below `/v2/keys`, unescaped. */
   handle(exchange: HttpExchange, key: ByteText, query: ByteText): void {
     if (!allowsMethod(exchange, METHODS)) return;
-    const { member, access, bodies } = this.#options;
-    exchange.setHeader("X-Etcd-Cluster-Id", memberIdText(member.clusterId));
+    const { access, bodies } = this.#options;
+    exchange.setHeader("X-Etcd-Cluster-Id", this.#clusterId);
     const hasForm =
       (exchange.method === "PUT" || exchange.method === "POST") &&
       FORM_TYPE.test(exchange.header("content-type") ?? "");

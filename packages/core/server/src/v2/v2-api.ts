@@ -3,7 +3,7 @@
  * authentication setting, and shares the membership and the Raft log with the v3 API.
  */
 
-import { bytesToLatin1, type Scheduler, type Timers, utf8ToBytes } from "@kvorum/base";
+import type { Scheduler, Timers } from "@kvorum/base";
 import type { AppendStatistics } from "@kvorum/member";
 import type { LogLevel } from "@kvorum/telemetry";
 import type { Principal } from "../auth/identity.ts";
@@ -12,7 +12,7 @@ import { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { HttpBuffers } from "../http/http-buffers.ts";
 import { notFound } from "../http/plain-response.ts";
-import { cleanPath, pathBytesOf } from "../http/request-path.ts";
+import { cleanPath, pathBytesOf, utf8BytesOf } from "../http/request-path.ts";
 import { Access } from "./access.ts";
 import { AccountChanges } from "./account-changes.ts";
 import { Accounts } from "./accounts.ts";
@@ -118,7 +118,7 @@ export class V2Api {
       // Keys are bytes, but the router decoded the path as UTF-8, so decode the raw path again as
       // bytes.
       const key = cleanPath(pathBytesOf(target)).slice("/v2/keys".length);
-      this.#keys.handle(exchange, key, bytesOf(query));
+      this.#keys.handle(exchange, key, utf8BytesOf(query));
     } else if (path === "/v2/members" || path.startsWith("/v2/members/")) {
       this.#members.handle(exchange, path.slice("/v2/members/".length));
     } else if (path === "/v2/machines") this.#members.handleMachines(exchange);
@@ -146,8 +146,4 @@ export class V2Api {
 
 function isKeysPath(path: string): boolean {
   return path === "/v2/keys" || path.startsWith("/v2/keys/");
-}
-
-function bytesOf(text: string): string {
-  return bytesToLatin1(utf8ToBytes(text));
 }

@@ -4,11 +4,13 @@
  * megabyte of bytes that need escaping, so encoding makes only a single pass.
  */
 
-import { bytesToUtf8, latin1ToBytes, sequenceLength } from "@kvorum/base";
+import { bytesToUtf8, latin1ToBytes, latin1ToPooledBytes, sequenceLength } from "@kvorum/base";
 import type { ByteText } from "./tree-node.ts";
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: the range is meant
-const PLAIN = /^[\x00-%'-;=?-\x7f]*$/;
+/** Matches any byte that is not written literally. */
+const ESCAPED = /[^ !#-%'-;=?-[\]-\x7f]/;
+/** Matches the bytes that Go does not encode as `JSON.stringify` does. */
+const GO_SPECIFIC = /[<>&\x80-\xff]/;
 /** The longest escape of one byte. */
 const ESCAPE_BYTES = 6;
 /** Input bytes per chunk. */
@@ -33,13 +35,20 @@ const forms = Uint8Array.from({ length: 0x80 }, (_, code) => {
 });
 
 export function byteTextJson(text: ByteText): string {
-  return PLAIN.test(text) ? JSON.stringify(text) : [...byteTextChunks(text)].join("");
+  if (!ESCAPED.test(text)) return `"${text}"`;
+  if (!GO_SPECIFIC.test(text)) return JSON.stringify(text);
+  let json = "";
+  for (const chunk of byteTextChunks(text)) json += chunk;
+  return json;
 }
+
+/** Holds one chunk until it has been decoded, so all generators can share it. */
+let scratch: Uint8Array | null = null;
 
 /** Chunked version of `byteTextJson`. Each chunk takes less than a millisecond. */
 export function* byteTextChunks(text: ByteText): Generator<string, void> {
-  const bytes = latin1ToBytes(text);
-  const output = new Uint8Array(ESCAPE_BYTES * Math.min(bytes.length, CHUNK_BYTES) + 1);
+  const bytes = latin1ToPooledBytes(text);
+  const output = (scratch ??= new Uint8Array(ESCAPE_BYTES * CHUNK_BYTES + 1));
   // Start every chunk with a quote, so that the decoder does not strip a leading U+FEFF as a byte
   // order mark.
   output[0] = QUOTE;

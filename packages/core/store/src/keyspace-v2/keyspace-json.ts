@@ -32,16 +32,15 @@ export function longEventJson(
   event: KeyspaceEvent,
   options: JsonOptions & { readonly write: (chunk: string) => void },
 ): Generator<void, void> | null {
-  const values = [event.node, event.previous].flatMap((view) => view?.value ?? []);
-  const charsCount = values.reduce((sum, value) => sum + value.length, 0);
-  return charsCount > SHORT_LISTING_CHARS ? renderEvent(event, values, options) : null;
+  const charsCount = (event.node.value?.length ?? 0) + (event.previous?.value?.length ?? 0);
+  return charsCount > SHORT_LISTING_CHARS ? renderEvent(event, options) : null;
 }
 
 function* renderEvent(
   event: KeyspaceEvent,
-  values: readonly ByteText[],
   { write, ...options }: JsonOptions & { readonly write: (chunk: string) => void },
 ): Generator<void, void> {
+  const values = [event.node, event.previous].flatMap((view) => view?.value ?? []);
   const [node, previous] = [event.node, event.previous].map(
     (view) => view && { ...view, value: view.value && "" },
   );
@@ -66,7 +65,7 @@ export function nodeJson(node: NodeView, options: JsonOptions): string {
     const { start, end } = directoryJson(node, options);
     return `${start}${nodes.map((child) => nodeJson(child, options)).join(",")}${end}`;
   }
-  return `{${[...ownFields(node, options), ...indexFields(node)].join(",")}}`;
+  return `{${joinFields(ownFields(node, options), indexFields(node))}}`;
 }
 
 /** Returns the JSON before and after the children of a non-empty directory listing. */
@@ -75,30 +74,32 @@ export function directoryJson(
   options: JsonOptions,
 ): { readonly start: string; readonly end: string } {
   return {
-    start: `{${[...ownFields(node, options), '"nodes":['].join(",")}`,
-    end: `${["]", ...indexFields(node)].join(",")}}`,
+    start: `{${joinFields(ownFields(node, options), '"nodes":[')}`,
+    end: `${joinFields("]", indexFields(node))}}`,
   };
 }
 
-function ownFields(node: NodeView, options: JsonOptions): readonly string[] {
-  const fields: string[] = [];
-  const key = node.path.slice(options.root.length);
-  if (key !== "") fields.push(`"key":${byteTextJson(key)}`);
-  if (node.value !== null) fields.push(`"value":${byteTextJson(node.value)}`);
-  if (node.isDirectory) fields.push('"dir":true');
-  if (node.expiration !== null) {
-    fields.push(`"expiration":"${formatInstant(node.expiration)}"`);
-    const ttl = secondsLeft(node.expiration, options.now);
-    if (ttl > 0) fields.push(`"ttl":${ttl}`);
-  }
-  return fields;
+/** Joins two lists of fields, either of which may be empty. */
+function joinFields(first: string, second: string): string {
+  return first === "" || second === "" ? first + second : `${first},${second}`;
 }
 
-function indexFields({ modifiedIndex, createdIndex }: NodeView): readonly string[] {
-  const fields: string[] = [];
-  if (modifiedIndex > 0) fields.push(`"modifiedIndex":${modifiedIndex}`);
-  if (createdIndex > 0) fields.push(`"createdIndex":${createdIndex}`);
-  return fields;
+function ownFields(node: NodeView, options: JsonOptions): string {
+  const key = node.path.slice(options.root.length);
+  let fields = key === "" ? "" : `"key":${byteTextJson(key)}`;
+  if (node.value !== null) fields = joinFields(fields, `"value":${byteTextJson(node.value)}`);
+  if (node.isDirectory) fields = joinFields(fields, '"dir":true');
+  if (node.expiration === null) return fields;
+  fields = joinFields(fields, `"expiration":"${formatInstant(node.expiration)}"`);
+  const ttl = secondsLeft(node.expiration, options.now);
+  return ttl > 0 ? `${fields},"ttl":${ttl}` : fields;
+}
+
+function indexFields({ modifiedIndex, createdIndex }: NodeView): string {
+  return joinFields(
+    modifiedIndex > 0 ? `"modifiedIndex":${modifiedIndex}` : "",
+    createdIndex > 0 ? `"createdIndex":${createdIndex}` : "",
+  );
 }
 
 /** Whole seconds, rounded up. */

@@ -8,7 +8,7 @@
  *   v2/node<path>     keyspacepb.Node
  */
 
-import { bytesToLatin1, latin1ToBytes, utf8ToBytes } from "@kvorum/base";
+import { bytesToLatin1, latin1ToBytes, latin1ToPooledBytes, utf8ToBytes } from "@kvorum/base";
 import { keyspacepb } from "@kvorum/proto";
 import type { Backend } from "../backend-port.ts";
 import { decodeUint64, encodeUint64 } from "../mvcc/revision-key.ts";
@@ -77,7 +77,7 @@ export class KeyspaceRecords {
     const bytes = keyspacepb.encodeEvent({
       action,
       isRefresh,
-      path: latin1ToBytes(node.path),
+      path: latin1ToPooledBytes(node.path),
       node: encodedNode(node),
       previous: previous === null ? null : encodedNode(previous),
     });
@@ -216,7 +216,7 @@ function encodedNode(node: NodeRecord | NodeView) {
     modifiedIndex: node.modifiedIndex,
     expiration: node.expiration ?? 0n,
     isDirectory: node.isDirectory,
-    value: latin1ToBytes(node.value ?? ""),
+    value: latin1ToPooledBytes(node.value ?? ""),
   };
 }
 

@@ -3,7 +3,7 @@
  * Fields map to commands as in those releases: docs/spec/apply.md 3, and the v2 API, section 5.
  */
 
-import { bytesToLatin1, EMPTY_BYTES, latin1ToBytes } from "@kvorum/base";
+import { bytesToLatin1, EMPTY_BYTES, latin1ToBytes, latin1ToPooledBytes } from "@kvorum/base";
 import { v2pb } from "@kvorum/proto";
 import {
   type ACCOUNTS_ROOT,
@@ -52,8 +52,8 @@ export function encodeKeyspaceRequest(id: bigint, request: KeyspaceRequest): Uin
   return v2pb.encodeRequest({
     ID: id,
     Method: latin1ToBytes(request.method),
-    Path: latin1ToBytes(request.path ?? ""),
-    Val: latin1ToBytes(request.value ?? ""),
+    Path: latin1ToPooledBytes(request.path ?? ""),
+    Val: latin1ToPooledBytes(request.value ?? ""),
     Dir: request.isDirectory ?? false,
     PrevValue: latin1ToBytes(request.previousValue ?? ""),
     PrevIndex: request.previousIndex ?? 0n,

@@ -87,14 +87,17 @@ function* openDirectory(
 ): Generator<void, OpenDirectory> {
   const view = snapshot.viewOf(node);
   let children = snapshot.childrenOf(node);
-  if (isSorted) {
+  if (isSorted && children.length <= SHORT_LISTING_NODES) children = children.toSorted(byPath);
+  else if (isSorted) {
     const unsorted = children;
     const order = yield* slicedSort(
       new Uint32Array(unsorted.length).map((_, index) => index),
-      (a, b) => (unsorted[a]!.path < unsorted[b]!.path ? -1 : 1),
+      (a, b) => byPath(unsorted[a]!, unsorted[b]!),
       LISTING_STEP_COMPARISONS,
     );
     children = Array.from(order, (index) => unsorted[index]!);
   }
   return { view, children, next: 0, isEmpty: true };
 }
+
+const byPath = (a: TreeNode, b: TreeNode): number => (a.path < b.path ? -1 : 1);

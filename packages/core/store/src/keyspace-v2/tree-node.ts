@@ -84,8 +84,12 @@ export function* treeOf(top: TreeNode): Generator<TreeNode, void> {
   }
 }
 
+/** Matches a relative path, or an empty, `.` or `..` segment. */
+const NOT_NORMALIZED = /^(?!\/)|\/\.{0,2}(?:\/|$)/;
+
 /** Normalizes a path: absolute, with no empty, `.` or `..` segments and no trailing slash. */
 export function cleanPath(path: ByteText): ByteText {
+  if (!NOT_NORMALIZED.test(path)) return path;
   const parts: ByteText[] = [];
   for (const part of path.split("/")) {
     if (part === "..") parts.pop();

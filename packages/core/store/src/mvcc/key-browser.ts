@@ -12,6 +12,9 @@ import { type MvccStore, NO_VALUE } from "./mvcc-store.ts";
 /** Keys that one step visits before it returns. */
 const MAX_KEYS_PER_STEP = 512;
 
+/** A step of `visitEntries` stops after this many bytes. */
+const VISITED_BYTES = 32 * 1024;
+
 export interface KeyChange {
   readonly revision: number;
   /** Null for a deletion. */
@@ -73,11 +76,40 @@ export class KeyBrowser {
     for (let count = 0, bytes = 0, id = cursor.next(); id >= 0; count++, id = cursor.next()) {
       if (count === MAX_KEYS_PER_STEP || bytes >= MEASURED_BYTES) return index.keyBytes(id);
       if (!index.findAt(id, revision)) continue;
-      const record = keysOnly ? null : this.#mvcc.recordAt(index.foundMain, index.foundSub);
-      const valueBytes = record === null ? 0 : mvccpb.decodeKeyValue(record).value.length;
+      const valueBytes = keysOnly ? 0 : this.#foundValueBytes(id);
       bytes += index.keyBytesCount(id) + valueBytes;
       const next = visit(index.key(id), valueBytes);
       if (next !== null) return next;
+    }
+    return null;
+  }
+
+  /** The size of the value that `findAt` has found. */
+  #foundValueBytes(id: number): number {
+    const { index } = this.#mvcc;
+    if (index.foundMain === index.modRevision(id)) return this.#mvcc.liveValueBytes(id);
+    return mvccpb.decodeKeyValue(this.#mvcc.recordAt(index.foundMain, index.foundSub)).value.length;
+  }
+
+  /**
+   * Visits the first entries of `range` at `revision`. Returns the key to continue from, or null at
+   * the end of the range.
+   * @param visit - receives views that are valid only until it returns, and must not use the store.
+   *   It returns false to stop the step, which then continues from that entry.
+   */
+  visitEntries(
+    range: KeyRange,
+    revision: number,
+    visit: (entry: mvccpb.KeyValue) => boolean,
+  ): Uint8Array | null {
+    const { index } = this.#mvcc;
+    const cursor = index.cursor(range);
+    for (let count = 0, bytes = 0, id = cursor.next(); id >= 0; count++, id = cursor.next()) {
+      if (count === MAX_KEYS_PER_STEP || bytes >= VISITED_BYTES) return index.keyBytes(id);
+      if (!index.findAt(id, revision)) continue;
+      const record = this.#mvcc.recordAt(index.foundMain, index.foundSub);
+      bytes += record.length;
+      if (!visit(mvccpb.decodeKeyValue(record))) return index.keyBytes(id);
     }
     return null;
   }
@@ -118,14 +150,15 @@ export class KeyBrowser {
     { revision, after }: { readonly revision: number; readonly after: number },
   ): { changes: LatestChange[]; next: Uint8Array | null } {
     const { index, compactRevision } = this.#mvcc;
-    const cursor = index.cursor(range);
+    const oldest = Math.max(after, compactRevision);
+    const cursor = index.cursor(range, oldest);
     const changes: LatestChange[] = [];
     for (let count = 0, id = cursor.next(); id >= 0; count++, id = cursor.next()) {
       if (count === MAX_KEYS_PER_STEP) return { changes, next: index.keyBytes(id) };
       index.foundMain = 0;
       const isDeletion = !index.findAt(id, revision);
       const changedAt = index.foundMain;
-      if (changedAt > Math.max(after, compactRevision))
+      if (changedAt > oldest)
         changes.push({ key: index.keyBytes(id), revision: changedAt, isDeletion });
     }
     return { changes, next: null };

@@ -365,10 +365,10 @@ export class KeyIndex implements KeyMover, KeyFacts {
   // Ordered access ---------------------------------------------------------------------------
 
   /** A cursor at the first key of the range, deleted keys included. Valid until a key is added. */
-  cursor(range: KeyRange): KeyCursor {
+  cursor(range: KeyRange, changedAfter = -1): KeyCursor {
     const order = this.#order;
     order.seekRange(range.start, range.end);
-    return new KeyCursor(order);
+    return new KeyCursor(order, changedAfter);
   }
 
   /**
@@ -583,11 +583,16 @@ export class KeyCursor {
   readonly #order: KeyOrder;
   readonly #endLeaf: number;
   readonly #endSlot: number;
+  readonly #changedAfter: number;
   #leafPosition: number;
   #slot: number;
 
-  /** Creates a cursor over the range of the last `order.seekRange`. */
-  constructor(order: KeyOrder) {
+  /**
+   * Creates a cursor over the range of the last `order.seekRange`.
+   * @param changedAfter - the cursor may skip keys that have not changed after this revision.
+   */
+  constructor(order: KeyOrder, changedAfter: number) {
+    this.#changedAfter = changedAfter;
     this.#order = order;
     this.#endLeaf = order.endLeaf;
     this.#endSlot = order.endSlot;
@@ -615,7 +620,8 @@ export class KeyCursor {
       const leaf = this.#order.leaves[this.#leafPosition];
       if (leaf === undefined || this.#leafPosition > this.#endLeaf) return -1;
       const end = this.#leafPosition === this.#endLeaf ? this.#endSlot : leaf.count;
-      if (this.#slot < end) return leaf.columns[this.#slot++]!;
+      if (this.#slot < end && leaf.newestRevision > this.#changedAfter)
+        return leaf.columns[this.#slot++]!;
       this.#leafPosition++;
       this.#slot = 0;
     }
