@@ -1,6 +1,7 @@
 /** The JSON encoding of keys, values, leases and changes. */
 
 import { isUtf8 } from "node:buffer";
+import { bytesToUtf8WithBom } from "@kvorum/base";
 import * as mvccpb from "@kvorum/proto/mvccpb";
 import { type RevisionTimes, timeJson } from "../revision-times.ts";
 
@@ -11,10 +12,15 @@ export const asBuffer = (bytes: Uint8Array): Buffer =>
 
 /** Returns `{ [name]: text }`, or `{ [name + "Base64"]: ... }` if the bytes are not UTF-8. */
 export function bytesField(name: string, bytes: Uint8Array): JsonObject {
-  const buffer = asBuffer(bytes);
-  return isUtf8(buffer)
-    ? { [name]: buffer.toString() }
-    : { [`${name}Base64`]: buffer.toString("base64") };
+  return addBytes({}, name, bytes);
+}
+
+function addBytes(object: JsonObject, name: string, bytes: Uint8Array): JsonObject {
+  const text = bytesToUtf8WithBom(bytes);
+  // Invalid bytes decode to U+FFFD, which valid text seldom has.
+  if (!text.includes("\ufffd") || isUtf8(bytes)) object[name] = text;
+  else object[`${name}Base64`] = bytes.toBase64();
+  return object;
 }
 
 /** Like `bytesField` for a list. The base64 list is present only if it is not empty. */
@@ -54,18 +60,22 @@ export function entryOptions(query: EntryOptions & { values?: boolean | undefine
   return { maxValueBytes: query.values === false ? -1 : query.maxValueBytes };
 }
 
-export function entryJson(kv: mvccpb.KeyValue, options: EntryOptions = {}): JsonObject {
-  const { maxValueBytes, revisionTimes } = options;
-  const isOmitted = maxValueBytes !== undefined && kv.value.length > maxValueBytes;
-  return {
-    ...bytesField("key", kv.key),
-    ...(isOmitted ? { size: kv.value.length } : bytesField("value", kv.value)),
-    revision: kv.modRevision,
-    createRevision: kv.createRevision,
-    version: kv.version,
-    lease: leaseText(kv.lease),
-    ...(revisionTimes && { time: timeJson(revisionTimes, kv.modRevision) }),
-  };
+/** @param json - receives the fields, after those that it already has. */
+export function entryJson(
+  kv: mvccpb.KeyValue,
+  { maxValueBytes, revisionTimes }: EntryOptions = {},
+  json: JsonObject = {},
+): JsonObject {
+  addBytes(json, "key", kv.key);
+  if (maxValueBytes !== undefined && kv.value.length > maxValueBytes)
+    json["size"] = kv.value.length;
+  else addBytes(json, "value", kv.value);
+  json["revision"] = kv.modRevision;
+  json["createRevision"] = kv.createRevision;
+  json["version"] = kv.version;
+  json["lease"] = leaseText(kv.lease);
+  if (revisionTimes) json["time"] = timeJson(revisionTimes, kv.modRevision);
+  return json;
 }
 
 export function deletionJson(
@@ -89,7 +99,7 @@ export function changeJson({ type, kv, prevKv }: mvccpb.Event, options: ChangeOp
   const change =
     type === mvccpb.EventType.DELETE
       ? deletionJson(kv!.key, kv!.modRevision)
-      : { type: "put", ...entryJson(kv!, options) };
+      : entryJson(kv!, options, { type: "put" });
   if (options.previous === true) change["previous"] = prevKv && entryJson(prevKv, options);
   return change;
 }

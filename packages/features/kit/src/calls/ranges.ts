@@ -1,6 +1,6 @@
 /** Intervals of keys, and their conversion to the `key` and `range_end` fields of the v3 API. */
 
-import { compareBytes, concatBytes, keyAfterPrefix } from "@kvorum/base";
+import { compareBytes, concatBytes, EMPTY_BYTES, keyAfterPrefix } from "@kvorum/base";
 
 /** The keys from `start` (inclusive) to `end` (exclusive). An `end` of null is unbounded. */
 export interface Interval {
@@ -35,8 +35,8 @@ export function ofRequest({ key, rangeEnd }: KeyAndRangeEnd): Interval {
 export function toRequest({ start, end }: Interval): KeyAndRangeEnd {
   if (end === null) return { key: start, rangeEnd: ZERO };
   // Older members do not apply a single-key permission to the equivalent range.
-  const isOneKey = compareBytes(end, keyAfter(start)) === 0;
-  return { key: start, rangeEnd: isOneKey ? new Uint8Array(0) : end };
+  const isOneKey = end.length === start.length + 1 && compareBytes(end, keyAfter(start)) === 0;
+  return { key: start, rangeEnd: isOneKey ? EMPTY_BYTES : end };
 }
 
 export function contains({ start, end }: Interval, key: Uint8Array): boolean {
@@ -60,6 +60,45 @@ export function union(intervals: readonly Interval[]): Interval[] {
       merged[merged.length - 1] = { start: last.start, end: next.end };
   }
   return merged;
+}
+
+/** Returns the position of the first of the sorted, disjoint `intervals` that ends after `key`. */
+function firstEndingAfter(intervals: readonly Interval[], key: Uint8Array): number {
+  let [low, high] = [0, intervals.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareEnds(intervals[middle]!.end, key) <= 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Whether one of the sorted, disjoint `intervals` contains `key`. */
+export function someContains(intervals: readonly Interval[], key: Uint8Array): boolean {
+  const candidate = intervals[firstEndingAfter(intervals, key)];
+  return candidate !== undefined && compareBytes(candidate.start, key) <= 0;
+}
+
+/** Whether one of the sorted, disjoint `intervals` contains all of `inner`. */
+export function someCovers(intervals: readonly Interval[], inner: Interval): boolean {
+  const candidate = intervals[firstEndingAfter(intervals, inner.start)];
+  return (
+    candidate !== undefined &&
+    compareBytes(candidate.start, inner.start) <= 0 &&
+    compareEnds(inner.end, candidate.end) <= 0
+  );
+}
+
+/** Returns the parts of the sorted, disjoint `intervals` that are within `bounds`. */
+export function partsWithin(intervals: readonly Interval[], bounds: Interval): Interval[] {
+  const parts: Interval[] = [];
+  for (let at = firstEndingAfter(intervals, bounds.start); at < intervals.length; at++) {
+    const interval = intervals[at]!;
+    if (compareEnds(bounds.end, interval.start) <= 0) break;
+    const part = intersect(interval, bounds);
+    if (part !== null) parts.push(part);
+  }
+  return parts;
 }
 
 export interface Selection {

@@ -8,7 +8,8 @@ import { kv } from "@kvorum/client";
 import { errorTable } from "@kvorum/proto";
 import { isProblem, Problem } from "../problems.ts";
 import type { Calls } from "./calls.ts";
-import { type Interval, intersect, ofRequest, toRequest, union } from "./ranges.ts";
+import { permittedIntervals } from "./permissions.ts";
+import { type Interval, partsWithin, toRequest } from "./ranges.ts";
 
 export interface Consistency {
   /** Read at this revision instead of the current one. */
@@ -84,8 +85,7 @@ export async function linearize(calls: Calls): Promise<void> {
 export async function permittedParts(calls: Calls, interval: Interval): Promise<Interval[]> {
   const access = await accessOf(calls);
   if (access === null || access.isRoot) return [interval];
-  const readable = union(access.permissions.filter(({ read }) => read).map(ofRequest));
-  return readable.flatMap((part) => intersect(part, interval) ?? []);
+  return partsWithin(permittedIntervals(access, "read"), interval);
 }
 
 /** Returns the caller's roles and permissions, or null while auth is off. @throws Problem */

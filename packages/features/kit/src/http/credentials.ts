@@ -53,6 +53,7 @@ export async function identifyBy(
     presented !== null && host.replica.isAuthEnabled
       ? presented
       : certificateCredentials(exchange, host.config.clientTls.clientCertAuth);
+  if (credentials.kind === "none") return { address, identity: undefined, metadata };
   const sender = await host.replica.authenticate(credentials, exchange);
   if ("code" in sender) throw new Problem(sender.code, sender.message);
   return {

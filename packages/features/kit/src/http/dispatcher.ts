@@ -176,13 +176,14 @@ export class Dispatcher<Reply extends AnyReply> {
           served.onSent = await admission.admit(sender, calls.signal);
           calls.throwIfCanceled();
         } else if (!operation.isLongLived) {
-          served.onSent = (bytes) => admission.charge(sender, bytes - calls.receivedBytes);
+          const charge = (bytes: number) => admission.charge(sender, bytes - calls.receivedBytes);
+          served.onSent = charge;
         }
       }
       if (action === null) return await handle();
       return await auditRequest({ api, exchange, calls }, action, handle);
     } finally {
-      this.#longLived.delete(calls);
+      if (operation.isLongLived) this.#longLived.delete(calls);
     }
   }
 

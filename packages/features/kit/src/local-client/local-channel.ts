@@ -1,16 +1,27 @@
 /** A client `Channel` whose calls go directly to the services of the local member. */
 
+import { SequenceMap } from "@kvorum/base";
 import { CallFailure, type CallMetadata, type Channel, type ChannelStream } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
 import {
   type ExtensionHost,
   LocalCallError,
   type LocalCaller,
+  type LocalStream,
 } from "@kvorum/server-core/extension";
 
 interface CallOptions {
   readonly metadata: CallMetadata;
   readonly timeoutMs: number | null;
+}
+
+interface OpenCall {
+  readonly call: LocalStream;
+  readonly cancel: () => void;
+  /** Stops the deadline, and removes the call from its channel. */
+  release(): void;
+  /** Creates the error of a canceled call. Most streams are canceled when nothing reads them. */
+  cancellation(): CallFailure | null;
 }
 
 export class LocalChannel implements Channel {
@@ -19,7 +30,8 @@ export class LocalChannel implements Channel {
   isOpen = true;
   readonly #host: Pick<ExtensionHost, "openCall" | "timers">;
   readonly #caller: LocalCaller;
-  readonly #streams = new Set<ChannelStream>();
+  readonly #calls = new SequenceMap<OpenCall>();
+  #nextId = 0;
   #receivedCount = 0;
   #resolveClosed = (): void => {};
 
@@ -41,57 +53,59 @@ export class LocalChannel implements Channel {
     request: Uint8Array,
     options: CallOptions & { readonly signal: AbortSignal | null },
   ): Promise<Uint8Array> {
-    const stream = this.stream(path, options);
-    const cancel = (): void => stream.cancel();
-    options.signal?.addEventListener("abort", cancel);
+    const open = this.#start(path, options);
+    options.signal?.addEventListener("abort", open.cancel);
     try {
-      if (options.signal?.aborted === true) cancel();
-      stream.send(request);
-      for await (const response of stream) return response;
-      throw failure(GrpcStatus.Internal, `no response from ${path}`);
+      if (options.signal?.aborted === true) open.cancel();
+      return await open.call.unary(request);
+    } catch (error) {
+      throw open.cancellation() ?? asCallFailure(error);
     } finally {
-      options.signal?.removeEventListener("abort", cancel);
+      options.signal?.removeEventListener("abort", open.cancel);
+      open.release();
     }
   }
 
-  stream(path: string, { metadata, timeoutMs }: CallOptions): ChannelStream {
+  stream(path: string, options: CallOptions): ChannelStream {
+    const open = this.#start(path, options);
+    return {
+      send: (message) => open.call.write(message),
+      halfClose: () => open.call.halfClose(),
+      cancel: open.cancel,
+      [Symbol.asyncIterator]: () => responsesOf(open),
+    };
+  }
+
+  #start(path: string, { metadata, timeoutMs }: CallOptions): OpenCall {
     const call = this.#open(path, metadata);
-    let cancellation: CallFailure | null = null;
+    const id = this.#nextId++;
+    let reason: "canceled" | "deadline" | null = null;
     const release = (): void => {
       timer?.cancel();
-      this.#streams.delete(stream);
+      this.#calls.take(id);
     };
-    const cancel = (reason: "canceled" | "deadline"): void => {
-      cancellation ??=
-        reason === "deadline"
-          ? failure(GrpcStatus.DeadlineExceeded, "context deadline exceeded")
-          : failure(GrpcStatus.Canceled, "context canceled");
+    const cancel = (why: "canceled" | "deadline"): void => {
+      reason ??= why;
       release();
-      call.cancel(reason);
+      call.cancel(why);
     };
     const timer =
       timeoutMs === null ? null : this.#host.timers.after(timeoutMs, () => cancel("deadline"));
-    const stream: ChannelStream = {
-      send: (message) => call.write(message),
-      halfClose: () => call.halfClose(),
+    const open: OpenCall = {
+      call,
+      release,
       cancel: () => cancel("canceled"),
-      async *[Symbol.asyncIterator]() {
-        try {
-          yield* call.responses();
-          if (cancellation !== null) throw cancellation;
-        } catch (error) {
-          throw asCallFailure(error);
-        } finally {
-          release();
-          call.cancel("canceled");
-        }
-      },
+      cancellation: () =>
+        reason &&
+        (reason === "deadline"
+          ? failure(GrpcStatus.DeadlineExceeded, "context deadline exceeded")
+          : failure(GrpcStatus.Canceled, "context canceled")),
     };
-    this.#streams.add(stream);
-    return stream;
+    this.#calls.set(id, open);
+    return open;
   }
 
-  #open(path: string, metadata: CallMetadata): ReturnType<ExtensionHost["openCall"]> {
+  #open(path: string, metadata: CallMetadata): LocalStream {
     try {
       return this.#host.openCall(path, {
         ...this.#caller,
@@ -104,8 +118,20 @@ export class LocalChannel implements Channel {
 
   close(): void {
     this.isOpen = false;
-    for (const stream of this.#streams) stream.cancel();
+    for (const open of this.#calls) open.cancel();
     this.#resolveClosed();
+  }
+}
+
+async function* responsesOf(open: OpenCall): AsyncGenerator<Uint8Array, void, void> {
+  try {
+    yield* open.call.responses();
+    const cancellation = open.cancellation();
+    if (cancellation !== null) throw cancellation;
+  } catch (error) {
+    throw asCallFailure(error);
+  } finally {
+    open.cancel();
   }
 }
 

@@ -11,10 +11,10 @@ import {
   entryJson,
   type Interval,
   intersect,
-  keyAfter,
   ofPrefix,
   type ResponseOutput,
 } from "@kvorum/feature-kit";
+import type * as mvccpb from "@kvorum/proto/mvccpb";
 import { MEDIUM_MESSAGE_BYTES } from "@kvorum/server-core/extension";
 import { MAX_PAGE_BYTES, SMALL_PAGE_BYTES } from "../limits.ts";
 
@@ -69,6 +69,18 @@ function* buildPage(calls: Calls, request: PageRequest): Generator<void, Page> {
   const prefixes: Uint8Array[] = [];
   let bytes = 0;
   let start: Uint8Array | null = request.start;
+  const isFull = (): boolean => entries.length + prefixes.length >= limit || bytes >= maxBytes;
+  const folderLength = (key: Uint8Array): number => {
+    const at = grouping ? asBuffer(key).indexOf(grouping.delimiter, grouping.offset) : -1;
+    return at < 0 ? 0 : at + grouping!.delimiter.length;
+  };
+  const add = (stored: mvccpb.KeyValue): boolean => {
+    if (isFull() || folderLength(stored.key) > 0) return false;
+    const entry = JSON.stringify(entryJson(stored, request));
+    entries.push(entry);
+    bytes += entry.length;
+    return true;
+  };
   for (const interval of request.intervals) {
     while (start !== null) {
       checkReadable(calls, revision);
@@ -77,23 +89,15 @@ function* buildPage(calls: Calls, request: PageRequest): Generator<void, Page> {
       const found = rest && keys.seek(rest, revision);
       if (found === null) break;
       const { key } = found;
-      start = key;
-      if (found.exists) {
-        const isFull = entries.length + prefixes.length >= limit || bytes >= maxBytes;
-        if (isFull) return { entries, prefixes, bytes, next: key };
-        const at = grouping ? asBuffer(key).indexOf(grouping.delimiter, grouping.offset) : -1;
-        if (at >= 0) {
-          const prefix = key.subarray(0, at + grouping!.delimiter.length);
-          prefixes.push(prefix);
-          bytes += prefix.length;
-          start = ofPrefix(prefix).end;
-        } else {
-          const entry = JSON.stringify(entryJson(keys.read(key, revision)!, request));
-          entries.push(entry);
-          bytes += entry.length;
-          start = keyAfter(key);
-        }
-      }
+      if (!found.exists) start = key;
+      else if (isFull()) return { entries, prefixes, bytes, next: key };
+      else if (folderLength(key) > 0) {
+        const prefix = key.slice(0, folderLength(key));
+        prefixes.push(prefix);
+        bytes += prefix.length;
+        start = ofPrefix(prefix).end;
+      } else
+        start = keys.visitEntries({ start: key, end: interval.end }, revision, add) ?? interval.end;
       yield;
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Finds past changes and deletions in the key index. The cost depends on the number of selected keys,
- * and not on the number of writes to other keys. Only the values of the returned page are read.
+ * Finds past changes and deletions in the key index. The cost depends at most on the number of selected
+ * keys, and not on the number of writes to other keys. Only the values of the returned page are read.
  */
 
 import {
@@ -58,19 +58,37 @@ function* latestChanges(
   }
 }
 
-/** Returns the `count` keys whose latest change before `before` is the newest, oldest first. */
+/** The factor by which the search for a timeline's keys extends into the past in each round. */
+const WINDOW_GROWTH = 16;
+
+/**
+ * Returns the `count` keys whose latest change before `before` is the newest, oldest first. The index
+ * skips the keys that have not changed for long, so the search starts with the last few revisions.
+ * @param oldest - changes up to this revision are omitted.
+ */
 function* newestKeys(
   calls: Calls,
   intervals: readonly Interval[],
-  before: Position,
-  count: number,
+  { before, oldest, count }: { before: Position; oldest: number; count: number },
+): Generator<void, Position[]> {
+  for (let window = 2 * count; ; window *= WINDOW_GROWTH) {
+    const after = Math.max(oldest, before.revision - window);
+    const newest = yield* newestKeysAfter(calls, intervals, { before, after, count });
+    if (newest.length === count || after === oldest) return newest;
+  }
+}
+
+function* newestKeysAfter(
+  calls: Calls,
+  intervals: readonly Interval[],
+  { before, after, count }: { before: Position; after: number; count: number },
 ): Generator<void, Position[]> {
   let newest: Position[] = [];
   for (const [range, revision] of [
     [{ start: ALL_KEYS.start, end: before.key }, before.revision],
     [{ start: before.key, end: null }, before.revision - 1],
   ] as const) {
-    const bounds = { revision, after: 0 };
+    const bounds = { revision, after };
     for (const changes of latestChanges(calls, intervals, range, bounds)) {
       if (changes.length > 0) newest = newest.concat(changes).sort(byPosition).slice(-count);
       if (newest.length === count) bounds.after = newest[0]!.revision - 1;
@@ -92,7 +110,11 @@ export function* readTimeline(
 ): Generator<void, { changes: string[]; next: Position | null }> {
   const { replica } = calls.host;
   // The newest N changes belong to at most N keys. One more shows whether there is another page.
-  const queue = yield* newestKeys(calls, page.intervals, page.before, page.limit + 1);
+  const queue = yield* newestKeys(calls, page.intervals, {
+    before: page.before,
+    oldest: Math.max(0, page.after, replica.compactRevision),
+    count: page.limit + 1,
+  });
   const changes: string[] = [];
   let [last, bytes] = [page.before, 0];
   while ((queue.at(-1)?.revision ?? 0) > Math.max(page.after, replica.compactRevision)) {
@@ -101,16 +123,13 @@ export function* readTimeline(
     const { key, revision } = last;
     const entry = replica.keys.read(key, revision);
     const json =
-      entry === null
-        ? deletionJson(key, revision, page)
-        : { type: "put", ...entryJson(entry, page) };
+      entry === null ? deletionJson(key, revision, page) : entryJson(entry, page, { type: "put" });
     const previous = replica.keys.changeBefore(key, revision);
-    const replaced = page.previous && {
-      previous: previous?.entry
-        ? entryJson(previous.entry, { maxValueBytes: page.maxValueBytes })
-        : null,
-    };
-    changes.push(JSON.stringify({ ...json, ...replaced }));
+    if (page.previous) {
+      const options = { maxValueBytes: page.maxValueBytes };
+      json["previous"] = previous?.entry ? entryJson(previous.entry, options) : null;
+    }
+    changes.push(JSON.stringify(json));
     bytes += changes.at(-1)!.length;
     if (previous !== null) {
       const position = { key, revision: previous.revision };
