@@ -46,7 +46,7 @@ async function expectedBody({ keys, readable }: State, url: string): Promise<unk
     Array.from(keys, ([key, entry]) => ({ key, entry })),
     1,
   );
-  const follower = { view, reaches: async () => true } as unknown as CatalogFollower;
+  const follower = { view, revision: 1 } as unknown as CatalogFollower;
   const read = async (request: ConsulRequest, query: CatalogQuery) => {
     const catalog = await VisibleCatalog.open(follower, request.calls, { stale: true });
     const { name, services } = view.datacenter(request.query.get("dc") ?? "dc1")!;

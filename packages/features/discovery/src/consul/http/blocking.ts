@@ -42,7 +42,7 @@ export class BlockingQueries {
    * @throws Problem NoLeader if the member is cut off, because it would miss the change.
    */
   async run<State extends Indexed>(
-    { calls, query, signal }: ConsulRequest,
+    { calls, query }: ConsulRequest,
     watched: Watched<State>,
   ): Promise<State> {
     const knownIndex = query.index("index") ?? 0;
@@ -56,7 +56,7 @@ export class BlockingQueries {
     const timer = this.#timers.after(waitMs * (1 + WAIT_JITTER * Math.random()), () =>
       stop.abort(),
     );
-    signal.addEventListener("abort", () => stop.abort());
+    calls.signal.addEventListener("abort", () => stop.abort());
     const { replica } = calls.host;
     // The next read then fails, or reports the missing leader if it is stale. A stale query that
     // starts without a leader waits, so that its client does not poll in a tight loop.
@@ -83,9 +83,9 @@ export class BlockingQueries {
   }
 }
 
-/** Resolves when `condition` holds after a notification of `source`, or when `signal` is aborted. */
+/** Resolves when `condition` holds after a notification, or when `signal` is aborted. */
 export function untilNotified(
-  source: { subscribe(listener: () => void): () => void },
+  subscribe: (listener: () => void) => () => void,
   signal: AbortSignal,
   condition: () => boolean,
 ): Promise<void> {
@@ -96,7 +96,7 @@ export function untilNotified(
       signal.removeEventListener("abort", check);
       resolve();
     };
-    const unsubscribe = source.subscribe(check);
+    const unsubscribe = subscribe(check);
     signal.addEventListener("abort", check);
     check();
   });

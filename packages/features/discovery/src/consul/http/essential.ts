@@ -15,6 +15,8 @@ export function isEssential(path: string, query: Query, body: Buffer): boolean {
 }
 
 function onlyUnlocks(json: string): boolean {
+  // Without an escape, the verb must occur literally.
+  if (!json.includes("unlock") && !json.includes("\\u")) return false;
   const verbs: string[] = [];
   try {
     JSON.parse(json, (name, value: unknown) => {

@@ -1,3 +1,5 @@
+import { concatBytes } from "@kvorum/base";
+import { asBuffer } from "@kvorum/feature-kit";
 import { indent } from "./pretty.ts";
 
 const BATCH_LENGTH = 16 << 10;
@@ -24,7 +26,9 @@ export class JsonList {
   /** Returns the output since the last call. */
   take(): Buffer {
     this.#encode();
-    return Buffer.concat(this.#encoded.splice(0));
+    const parts = this.#encoded.splice(0);
+    // Unlike `Buffer.concat`, this shares no pool, which a cached listing would keep alive.
+    return asBuffer(concatBytes(parts));
   }
 
   /** Like `take`, but also closes the array. */

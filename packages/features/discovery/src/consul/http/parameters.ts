@@ -36,6 +36,7 @@ const UNSUPPORTED_IN_READS = new Map([
  * @throws Problem
  */
 export function queryOf({ method, path, parameters = [] }: Route, queryString: string): Query {
+  if (queryString === "") return new Query();
   const given = new Query(queryString);
   const isRead = method === "GET";
   normalizeDatacenter(given, path);

@@ -37,8 +37,6 @@ export interface ConsulRequest {
   hold(bytes: number): void;
   /** Counts a direct read of the local store against the caller's rate limits. */
   chargeRead(bytes: number, keys: number): Promise<void>;
-  /** Aborted when the client disconnects or shutdown starts. */
-  readonly signal: AbortSignal;
   /**
    * Runs `work` and logs it as the caller's access to `key`. The audit log otherwise misses direct
    * reads of the local store, and writes that the member makes under its own identity.

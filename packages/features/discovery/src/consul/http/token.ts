@@ -21,7 +21,7 @@ export async function identify(
   exchange: HttpExchange,
   query: Query,
 ): Promise<Caller> {
-  const token = tokenOf(exchange, query);
+  const token = host.replica.isAuthEnabled ? tokenOf(exchange, query) : "";
   return await identifyBy(host, exchange, token === "" ? null : passwordCredentials(token));
 }
 

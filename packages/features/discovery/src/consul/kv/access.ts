@@ -1,14 +1,13 @@
 /** The permissions of a caller, for requests that the member checks itself. */
 
-import { compareBytes } from "@kvorum/base";
 import {
   accessOf,
   type Calls,
   type Interval,
-  intersect,
   ofPrefix,
-  ofRequest,
-  union,
+  partsWithin,
+  permittedIntervals,
+  someCovers,
 } from "@kvorum/feature-kit";
 import type { Session } from "../sessions/session.ts";
 import { KV_PREFIX } from "./entry.ts";
@@ -21,10 +20,10 @@ export class KvAccess {
 
   private constructor(access: Awaited<ReturnType<typeof accessOf>>) {
     this.user = access?.user ?? "";
-    const of = (kind: "read" | "write") =>
-      union(access!.permissions.filter((one) => one[kind]).map(ofRequest));
     this.#permitted =
-      access === null || access.isRoot ? null : { read: of("read"), write: of("write") };
+      access === null || access.isRoot
+        ? null
+        : { read: permittedIntervals(access, "read"), write: permittedIntervals(access, "write") };
   }
 
   /** @throws Problem if auth is on and the caller has no credentials. */
@@ -32,16 +31,15 @@ export class KvAccess {
     return new KvAccess(await accessOf(calls));
   }
 
-  permits(kind: "read" | "write", { start, end }: Interval): boolean {
-    const covers = (one: Interval): boolean =>
-      compareBytes(one.start, start) <= 0 &&
-      (one.end === null || (end !== null && compareBytes(end, one.end) <= 0));
-    return this.#permitted?.[kind].some(covers) ?? true;
+  permits(kind: "read" | "write", keys: Interval): boolean {
+    return this.#permitted === null || someCovers(this.#permitted[kind], keys);
   }
 
   /** A session is of use only to a caller that may write at least one Consul key. */
   get mayHaveSessions(): boolean {
-    return this.#permitted?.write.some((one) => intersect(one, ofPrefix(KV_PREFIX))) ?? true;
+    return (
+      this.#permitted === null || partsWithin(this.#permitted.write, ofPrefix(KV_PREFIX)).length > 0
+    );
   }
 
   /** A session that was created while auth was off has no owner, and stays usable. */

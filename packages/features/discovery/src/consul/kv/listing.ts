@@ -1,10 +1,10 @@
 /**
  * The response to `?keys` or `?recurse`. Each page makes Range calls as the caller, so permissions,
- * the audit log and rate limits apply to it.
+ * the audit log and rate limits apply to it. A listing that is sent whole is kept for further reads.
  */
 
 import { kv, pause } from "@kvorum/client";
-import { isProblem, openView, toRequest } from "@kvorum/feature-kit";
+import { checkReadable, isProblem, openView, toRequest } from "@kvorum/feature-kit";
 import { mvccpb, Reader } from "@kvorum/proto";
 import { JsonList } from "../http/json-list.ts";
 import type { ConsulRequest, JsonBody } from "../http/route.ts";
@@ -15,6 +15,8 @@ import {
   MAX_KV_LIST_BYTES,
 } from "../limits.ts";
 import { decodeEntry, entryJson, nameOf } from "./entry.ts";
+import type { KeySummary } from "./index-table.ts";
+import type { EncodedListing, ListingCache } from "./listing-cache.ts";
 import { type Listing, type Page, scanPage } from "./listing-scan.ts";
 
 /** A page is in memory as protobuf and as JSON. */
@@ -24,10 +26,48 @@ const KVS_TAG = 18;
 /** Decoding all entries together would take many times the response's size on the heap. */
 const undecodedRange = { ...kv.range, decode: (bytes: Uint8Array) => bytes };
 
-/** Returns null if the listing is empty. @throws Problem */
-export async function listKeys(request: ConsulRequest, listing: Listing): Promise<JsonBody | null> {
+interface Caching {
+  readonly cache: ListingCache;
+  /** Describes the listing's keys. */
+  readonly summary: KeySummary;
+  readonly prefix: Uint8Array;
+}
+
+/** Returns null if the listing is empty. The caller must have called `openView`. @throws Problem */
+export async function listKeys(
+  request: ConsulRequest,
+  listing: Listing,
+  { cache, summary, prefix }: Caching,
+): Promise<JsonBody | null> {
+  const { budget, calls, query } = request;
+  // The summary may lack keys if a compaction has overtaken it.
+  checkReadable(calls, listing.revision);
+  const slot = cache.slotOf(listing, summary, query.has("pretty"));
+  const earlier = await slot.earlier;
+  if (earlier !== null && budget.tryHold(earlier.json.length)) {
+    await request.audited("read", prefix, () => request.chargeRead(earlier.bytes, earlier.count));
+    return { json: earlier.json };
+  }
+  const finish = earlier === null ? slot.start() : null;
+  let encoded: EncodedListing | null = null;
+  try {
+    const page = await calls.host.runSliced(scanPage(calls, listing, MAX_KV_LIST_BYTES));
+    const body = await readListing(request, listing, page);
+    if (body !== null && "json" in body)
+      encoded = { json: body.json, count: page.count, bytes: page.bytes };
+    return body;
+  } finally {
+    finish?.(encoded);
+  }
+}
+
+/** @param page - the first MAX_KV_LIST_BYTES of the listing. */
+async function readListing(
+  request: ConsulRequest,
+  listing: Listing,
+  page: Page,
+): Promise<JsonBody | null> {
   const { budget, calls } = request;
-  const page = await calls.host.runSliced(scanPage(calls, listing, MAX_KV_LIST_BYTES));
   if (page.bytes > MAX_KV_LIST_BYTES) return { chunks: streamPages(request, listing) };
   const build = async (): Promise<JsonBody | null> => {
     if (page.bytes > KV_PAGE_BYTES && !budget.admits(page.bytes))

@@ -3,7 +3,7 @@
  * transaction. The transaction is conditional on everything that the evaluation has read.
  */
 
-import { assertFeature } from "@kvorum/base";
+import { assertFeature, bytesToLatin1, equalBytes } from "@kvorum/base";
 import {
   contains,
   type Interval,
@@ -71,9 +71,14 @@ type Compare = Init<pb.Compare>;
 export const PENDING = -1;
 const NO_VALUE = Buffer.alloc(0);
 
-const idOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
+const idOf = (key: Uint8Array): string => bytesToLatin1(key);
 const keyOf = (id: string): Buffer => Buffer.from(id, "latin1");
 const failed = (message: string): Failure => ({ message, isInvalid: false });
+
+function withoutValue(entry: KvEntry): KvEntry {
+  const { key, createIndex, modifyIndex, flags, lockIndex, session } = entry;
+  return { key, createIndex, modifyIndex, value: NO_VALUE, flags, lockIndex, session };
+}
 
 export class KvPlan {
   readonly results: KvEntry[] = [];
@@ -114,10 +119,7 @@ export class KvPlan {
           : this.#apply(operation);
       if (outcome === null) continue;
       if ("message" in outcome) this.failures.push({ operation: at, ...outcome });
-      else
-        this.results.push(
-          operation.verb.startsWith("get") ? outcome : { ...outcome, value: NO_VALUE },
-        );
+      else this.results.push(operation.verb.startsWith("get") ? outcome : withoutValue(outcome));
     }
     if (this.failures.length > 0) return;
     if (operations.length === 1 && operations[0]!.verb === "set")
@@ -128,7 +130,7 @@ export class KvPlan {
 
   #apply(operation: KvOperation): KvEntry | Failure | null {
     const { verb, key, value, flags, index, session } = operation;
-    const name = JSON.stringify(nameOf(key));
+    const name = (): string => JSON.stringify(nameOf(key));
     if (verb === "delete-tree") return this.#deleteTree(ofPrefix(key));
     if (verb === "delete") return this.#delete(key);
     const entry = this.#get(key);
@@ -136,44 +138,44 @@ export class KvPlan {
     const plain = { value, flags, lockIndex: 0, session: entry?.session ?? "" };
     switch (verb) {
       case "set":
-        return this.#put(key, plain);
+        return this.#put(key, entry, plain);
       case "cas":
         return (entry?.modifyIndex ?? 0) === index
-          ? this.#put(key, plain)
-          : failed(`failed to set key ${name}, index is stale`);
+          ? this.#put(key, entry, plain)
+          : failed(`failed to set key ${name()}, index is stale`);
       case "delete-cas":
         if (entry === null) return null;
         return entry.modifyIndex === index
           ? this.#delete(key)
-          : failed(`failed to delete key ${name}, index is stale`);
+          : failed(`failed to delete key ${name()}, index is stale`);
       case "lock":
         return this.#lock(operation, entry);
       case "unlock":
         if (session === "") return { message: "missing session", isInvalid: true };
         if (entry?.session !== session)
           return failed(
-            `failed to unlock key ${name}, lock isn't held, or is held by another session`,
+            `failed to unlock key ${name()}, lock isn't held, or is held by another session`,
           );
         this.#setLock(session, key, null);
-        return this.#put(key, { ...plain, lockIndex: entry.lockIndex, session: "" });
+        return this.#put(key, entry, { ...plain, lockIndex: entry.lockIndex, session: "" });
       case "check-session":
-        if (entry === null) return failed(`failed to check session, key ${name} doesn't exist`);
+        if (entry === null) return failed(`failed to check session, key ${name()} doesn't exist`);
         if (entry.session === session) return entry;
         return failed(
-          `failed session check for key ${name}, current session "${entry.session}" != ${JSON.stringify(session)}`,
+          `failed session check for key ${name()}, current session "${entry.session}" != ${JSON.stringify(session)}`,
         );
       case "check-index":
-        if (entry === null) return failed(`failed to check index, key ${name} doesn't exist`);
+        if (entry === null) return failed(`failed to check index, key ${name()} doesn't exist`);
         if (entry.modifyIndex === index) return entry;
         return failed(
-          `failed index check for key ${name}, current modify index ${entry.modifyIndex === PENDING ? this.#snapshot.revision + 1 : entry.modifyIndex} != ${index}`,
+          `failed index check for key ${name()}, current modify index ${entry.modifyIndex === PENDING ? this.#snapshot.revision + 1 : entry.modifyIndex} != ${index}`,
         );
       case "check-not-exists":
-        return entry === null ? null : failed(`key ${name} exists`);
+        return entry === null ? null : failed(`key ${name()} exists`);
       case "get-or-empty":
         return entry ?? { ...plain, key, value: NO_VALUE, createIndex: 0, modifyIndex: 0 };
       default:
-        return entry ?? failed(`key ${name} doesn't exist`);
+        return entry ?? failed(`key ${name()} doesn't exist`);
     }
   }
 
@@ -190,7 +192,7 @@ export class KvPlan {
       return failed(`failed to lock key ${name}, lock is already held`);
     if (!this.#isLocked(id, key)) this.#setLock(id, key, encodeLock(session));
     const lockIndex = (entry?.lockIndex ?? 0) + (holder === id ? 0 : 1);
-    return this.#put(key, { value, flags, lockIndex, session: id });
+    return this.#put(key, entry, { value, flags, lockIndex, session: id });
   }
 
   /**
@@ -207,10 +209,10 @@ export class KvPlan {
     this.#lockChanges.set(idOf(lockKey(session, key)), value);
   }
 
-  #read(key: Uint8Array) {
+  #read(key: Uint8Array, id = idOf(key)) {
     const stored = this.#snapshot.read(key);
-    if (!this.#guards.has(idOf(key))) this.#count(key.length + (stored?.value.length ?? 0));
-    this.#guards.set(idOf(key), isUnchanged(key, stored));
+    if (!this.#guards.has(id)) this.#count(key.length + (stored?.value.length ?? 0));
+    this.#guards.set(id, isUnchanged(key, stored));
     return stored;
   }
 
@@ -220,10 +222,11 @@ export class KvPlan {
   }
 
   #get(key: Buffer): KvEntry | null {
-    const changed = this.#changes.get(idOf(key));
+    const id = idOf(key);
+    const changed = this.#changes.get(id);
     if (changed !== undefined) return changed;
     if (this.#deletedTrees.some((tree) => contains(tree, key))) return null;
-    const stored = this.#read(key);
+    const stored = this.#read(key, id);
     return stored && decodeEntry(stored);
   }
 
@@ -256,13 +259,14 @@ export class KvPlan {
   }
 
   /** As in Consul, a write that changes nothing does not advance the index or wake watchers. */
-  #put(key: Buffer, content: KvContent): KvEntry {
-    const current = this.#get(key);
-    if (current !== null && encodeContent(current).equals(encodeContent(content))) return current;
+  #put(key: Buffer, current: KvEntry | null, content: KvContent): KvEntry {
+    if (current !== null && equalBytes(encodeContent(current), encodeContent(content)))
+      return current;
     if (current?.session || content.session)
       this.#assertHandover(key, current?.session ?? "", content.session);
     const createIndex = this.#snapshot.read(key)?.createRevision ?? PENDING;
-    const entry = { ...content, key, createIndex, modifyIndex: PENDING };
+    const { value, flags, lockIndex, session } = content;
+    const entry = { key, createIndex, modifyIndex: PENDING, value, flags, lockIndex, session };
     this.#changes.set(idOf(key), entry);
     return entry;
   }
@@ -309,13 +313,17 @@ export class KvPlan {
   #relaxGuard(key: Buffer): void {
     const stored = this.#snapshot.read(key);
     if (stored === null || Buffer.compare(stored.value, HEADER_MARKER) >= 0) return;
-    const isPlain = { target: pb.CompareTarget.VALUE, result: pb.CompareResult.LESS };
-    this.#guards.set(idOf(key), { key, ...isPlain, value: HEADER_MARKER });
+    this.#guards.set(idOf(key), {
+      key,
+      target: pb.CompareTarget.VALUE,
+      result: pb.CompareResult.LESS,
+      value: HEADER_MARKER,
+    });
   }
 
   *#planWrites(): Generator<void, void, void> {
     for (const tree of this.#deletedTrees) yield* this.#planTreeDeletion(tree);
-    const write = (id: string, value: Buffer | null): void => {
+    const write = (id: string, value: Uint8Array | null): void => {
       const key = keyOf(id);
       this.writes.push(
         value === null ? { requestDeleteRange: { key } } : { requestPut: { key, value } },

@@ -8,6 +8,8 @@ import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 export class Snapshot {
   readonly revision: number;
   readonly #calls: Calls;
+  /** A plan looks up the key of an operation several times. */
+  #last: { readonly key: Uint8Array; readonly stored: mvccpb.KeyValue | null } | null = null;
 
   constructor(calls: Calls, revision = calls.host.replica.revision) {
     this.#calls = calls;
@@ -16,7 +18,9 @@ export class Snapshot {
 
   read(key: Uint8Array): mvccpb.KeyValue | null {
     checkReadable(this.#calls, this.revision);
-    return this.#calls.host.replica.keys.read(key, this.revision);
+    if (this.#last?.key !== key)
+      this.#last = { key, stored: this.#calls.host.replica.keys.read(key, this.revision) };
+    return this.#last.stored;
   }
 
   /** Yields each key in order, and null after a bounded search that has found none yet. */

@@ -11,7 +11,11 @@ import { httpError, unsupported } from "../errors.ts";
  * Normalizes a field name. Consul also accepts the snake_case names that its configuration files
  * use.
  */
-export const fieldName = (name: string): string => name.toLowerCase().replaceAll("_", "");
+export const fieldName = (name: string): string =>
+  supportedNames.get(name) ?? name.toLowerCase().replaceAll("_", "");
+
+/** The normalized forms of the names that the routes have looked up. Clients cannot add any. */
+const supportedNames = new Map<string, string>();
 
 const MAX_UNSET_DEPTH = 3;
 
@@ -37,22 +41,22 @@ export function withEmptyStrings(map: unknown): unknown {
 export class BodyFields {
   readonly #path: string;
   /** The fields that have not been read, by normalized name. */
-  readonly #unread: Map<string, { readonly name: string; readonly value: unknown }>;
+  readonly #unread = new Map<string, { readonly name: string; readonly value: unknown }>();
 
   /** @param path - the name of the object in error messages; empty for the body itself. */
   constructor(object: unknown, path = "") {
     if (!isObject(object))
       throw httpError(400, `Request decode failed: ${path || "the body"} must be a JSON object`);
     this.#path = path === "" ? "" : `${path}.`;
-    this.#unread = new Map(
-      Object.entries(object).map(([name, value]) => [fieldName(name), { name, value }]),
-    );
+    for (const name of Object.keys(object))
+      this.#unread.set(fieldName(name), { name, value: object[name] });
   }
 
   /** Each field can be read only once. */
   take(name: string): unknown {
-    const field = this.#unread.get(fieldName(name));
-    this.#unread.delete(fieldName(name));
+    const normalized = supportedNames.getOrInsertComputed(name, fieldName);
+    const field = this.#unread.get(normalized);
+    if (field !== undefined) this.#unread.delete(normalized);
     return field?.value ?? undefined;
   }
 

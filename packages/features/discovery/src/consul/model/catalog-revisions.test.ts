@@ -7,7 +7,7 @@ import { CatalogRevisions } from "./catalog-revisions.ts";
 test("a reload is reported only if it changes the view without a new revision", () => {
   const view = new CatalogView(DEFAULT_LAYOUT);
   let count = 0;
-  new CatalogRevisions(view, () => count++);
+  new CatalogRevisions(view, { authState: "", raise: () => void count++ });
   const load = (ids: string, revision: number): number => {
     const keys = [...ids].map((id) => `services/web/${id}`);
     const entry = { valueBytes: utf8ToBytes("a:1"), revision: 2, createRevision: 2, lease: null };

@@ -1,6 +1,6 @@
 /** Presents the catalog in Consul's JSON shapes, showing only what one caller may read. */
 
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { isIP } from "node:net";
 import {
   type HealthState,
@@ -33,7 +33,8 @@ export interface ConsulCheck {
 /** The proxy settings that Consul sends for a service that is not a proxy. */
 const NO_PROXY = { Mode: "", MeshGateway: {}, Expose: {} };
 
-type CheckFields = Pick<ConsulCheck, "CheckID" | "Name" | "Status"> & Partial<ConsulCheck>;
+type CheckFields = Pick<ConsulCheck, "CheckID" | "Name" | "Status"> &
+  Partial<Pick<ConsulCheck, "Notes" | "Output" | "Type">>;
 
 /**
  * Returns the node name of an instance. If the instance has no node, its host is used as the node
@@ -46,8 +47,8 @@ export const nodeNameOf = ({ host, node }: Instance): string => node || host;
  * ID to identify instances.
  */
 export function nodeIdOf(datacenter: string, node: string): string {
-  const hex = createHash("sha256").update(`${datacenter}/${node}`).digest("hex");
-  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");
+  const hex = hash("sha256", `${datacenter}/${node}`);
+  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20, 32)}`;
 }
 
 export class Presenter {
@@ -116,11 +117,17 @@ export class Presenter {
 
   /** The flat shape of `catalog/service`. */
   catalogService(instance: Instance) {
-    const { Meta, ...node } = this.node(nodeNameOf(instance), instance);
+    const node = this.node(nodeNameOf(instance), instance);
     const service = this.service(instance);
     return {
-      ...node,
-      NodeMeta: Meta,
+      ID: node.ID,
+      Node: node.Node,
+      Address: node.Address,
+      Datacenter: node.Datacenter,
+      TaggedAddresses: node.TaggedAddresses,
+      CreateIndex: service.CreateIndex,
+      ModifyIndex: service.ModifyIndex,
+      NodeMeta: node.Meta,
       ServiceKind: "",
       ServiceID: service.ID,
       ServiceName: service.Service,
@@ -134,8 +141,6 @@ export class Presenter {
       ServiceProxy: service.Proxy,
       ServiceConnect: service.Connect,
       ServiceLocality: service.Locality,
-      CreateIndex: service.CreateIndex,
-      ModifyIndex: service.ModifyIndex,
     };
   }
 
@@ -184,9 +189,9 @@ export class Presenter {
     );
     if (drain !== null)
       all.push(maintenance(`_service_maintenance:${ServiceID}`, "Service", drain.reason));
-    const shown = [...all, ...this.nodeChecks(nodeNameOf(instance), instance)];
+    const shown = () => [...all, ...this.nodeChecks(nodeNameOf(instance), instance)];
     const isOut = instance.state === "critical" || instance.drain !== null;
-    if (isOut && !shown.some(({ Status }) => Status === "critical")) {
+    if (isOut && !shown().some(({ Status }) => Status === "critical")) {
       // The instance is unlisted because of flap damping or because of a node that the caller may
       // not read. Add a critical check, so that clients still avoid the instance.
       all.push({
@@ -203,7 +208,7 @@ export class Presenter {
       CreateIndex: instance.createRevision,
       ModifyIndex: instance.modRevision,
     };
-    return all.map((fields) => withDefaults(nodeNameOf(instance), { ...fields, ...common }));
+    return all.map((fields) => withDefaults(nodeNameOf(instance), fields, common));
   }
 
   #facts(name: string, instance: Instance | undefined): NodeFacts {
@@ -229,25 +234,34 @@ function maintenance(CheckID: string, subject: "Node" | "Service", reason: strin
   };
 }
 
-function withDefaults(
-  Node: string,
-  { CheckID, Name, Status, ...fields }: CheckFields,
-): ConsulCheck {
+type ServiceFields = Pick<
+  ConsulCheck,
+  "ServiceID" | "ServiceName" | "ServiceTags" | "CreateIndex" | "ModifyIndex"
+>;
+
+const NO_SERVICE: ServiceFields = {
+  ServiceID: "",
+  ServiceName: "",
+  ServiceTags: [],
+  CreateIndex: 1,
+  ModifyIndex: 1,
+};
+
+function withDefaults(Node: string, check: CheckFields, service = NO_SERVICE): ConsulCheck {
   return {
     Node,
-    CheckID,
-    Name,
-    Status,
-    Notes: "",
-    Output: "",
-    ServiceID: "",
-    ServiceName: "",
-    ServiceTags: [],
-    Type: "",
+    CheckID: check.CheckID,
+    Name: check.Name,
+    Status: check.Status,
+    Notes: check.Notes ?? "",
+    Output: check.Output ?? "",
+    ServiceID: service.ServiceID,
+    ServiceName: service.ServiceName,
+    ServiceTags: service.ServiceTags,
+    Type: check.Type ?? "",
     ExposedPort: 0,
     Definition: {},
-    CreateIndex: 1,
-    ModifyIndex: 1,
-    ...fields,
+    CreateIndex: service.CreateIndex,
+    ModifyIndex: service.ModifyIndex,
   };
 }

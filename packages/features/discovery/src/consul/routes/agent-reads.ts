@@ -47,13 +47,19 @@ export function agentReadRoutes(reader: CatalogReader, index: AgentIndex): Route
     method: "GET",
     path,
     parameters: ["filter"],
-    async handle(request) {
-      const { budget, calls, node, query } = request;
-      const filter = compileFilter(query.get("filter") ?? "", shape);
-      const presenter = await open(request);
-      const instances = index.instances(node).filter((one) => presenter.isVisible(one));
-      const job = render(presenter, instances, node, filter);
-      return { status: 200, body: await budget.withPageSlot(() => calls.host.runSliced(job)) };
+    handle(request) {
+      const { node, query } = request;
+      const filterText = query.get("filter") ?? "";
+      const filter = compileFilter(filterText, shape);
+      return reader.readOnce(request, {
+        node: index.isClusterScope ? undefined : node,
+        key: [path, node, filterText],
+        instances: () => index.instances(node),
+        *render({ presenter, instances }) {
+          const visible = instances.filter((one) => presenter.isVisible(one));
+          return { body: yield* render(presenter, visible, node, filter) };
+        },
+      });
     },
   });
 

@@ -260,8 +260,8 @@ export function catalogRoutes(reader: CatalogReader): Route[] {
       const filterText = request.query.get("filter") ?? "";
       const filter = compileFilter(filterText, route.shape);
       const query: CatalogQuery = {
-        ...(route.subject === "service name" && { service: name }),
-        ...(route.subject === "node name" && { node: name }),
+        service: route.subject === "service name" ? name : undefined,
+        node: route.subject === "node name" ? name : undefined,
         key: [
           route.path,
           name,
@@ -270,11 +270,11 @@ export function catalogRoutes(reader: CatalogReader): Route[] {
         ],
         *render(snapshot) {
           const rendered = yield* route.render({
-            ...snapshot,
             request,
             name,
             filter,
             selection: new Selection(request, snapshot.presenter),
+            ...snapshot,
           });
           return typeof rendered === "string" ? { body: rendered } : rendered;
         },

@@ -1,44 +1,65 @@
 /** `/v1/kv/`. */
 
 import { INDEX_FLOOR_KEY } from "@kvorum/catalog";
-import { kv, watchMethod } from "@kvorum/client";
+import { kv } from "@kvorum/client";
 import {
-  type Calls,
   type Interval,
+  isProblem,
   ofKey,
   ofPrefix,
   openView,
   Problem,
   permittedParts,
-  toRequest,
 } from "@kvorum/feature-kit";
+import type { mvccpb } from "@kvorum/proto";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { httpError } from "../errors.ts";
 import type { BlockingQueries } from "../http/blocking.ts";
 import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";
+import { ChangeWatches } from "../kv/change-watches.ts";
 import { decodeEntry, entryJson, storedKey } from "../kv/entry.ts";
 import { IndexTable, type KeySummary } from "../kv/index-table.ts";
 import { listKeys } from "../kv/listing.ts";
+import { ListingCache } from "../kv/listing-cache.ts";
 import type { KvOperation } from "../kv/plan.ts";
 import { transact } from "../kv/transact.ts";
+import { KV_SMALL_VALUE_BYTES, MAX_CACHED_LISTING_BYTES } from "../limits.ts";
 
 interface KvState {
   /** The parts of the requested range that the caller may read. */
   readonly intervals: readonly Interval[];
   readonly revision: number;
   readonly index: number;
+  readonly summary: KeySummary;
+}
+
+/** A single key, whose index is its last modification. */
+interface ValueState {
+  readonly index: number;
+  readonly stored: mvccpb.KeyValue;
+}
+
+/** The state that all reads share. */
+interface KvReads {
+  readonly blocking: BlockingQueries;
+  readonly indexes: IndexTable;
+  readonly watches: ChangeWatches;
+  readonly listings: ListingCache;
 }
 
 const INDEX_FLOOR = ofKey(Buffer.from(INDEX_FLOOR_KEY));
 
 export function kvRoutes(host: ExtensionHost, blocking: BlockingQueries): Route[] {
-  const indexes = new IndexTable();
+  const listings = new ListingCache(
+    Math.min(MAX_CACHED_LISTING_BYTES, host.httpBuffers.maxJoinedBytes / 4),
+  );
+  const reads = { blocking, indexes: new IndexTable(), watches: new ChangeWatches(), listings };
   return [
     {
       method: "GET",
       path: "kv/",
       parameters: ["recurse", "keys", "separator", "raw"],
-      handle: (request) => get(request, blocking, indexes),
+      handle: (request) => get(request, reads),
     },
     {
       method: "PUT",
@@ -53,8 +74,7 @@ export function kvRoutes(host: ExtensionHost, blocking: BlockingQueries): Route[
 
 async function get(
   request: ConsulRequest,
-  blocking: BlockingQueries,
-  indexes: IndexTable,
+  { blocking, indexes, watches, listings }: KvReads,
 ): Promise<Reply> {
   const { budget, calls, query, target } = request;
   const keysOnly = query.has("keys");
@@ -67,45 +87,86 @@ async function get(
     if (parts.length === 0) throw new Problem("PermissionDenied");
     return parts;
   };
-  const { index, intervals, revision } = await blocking.run<KvState>(request, {
+  const clientIndex = query.index("index") ?? 0;
+  const state = await blocking.run<KvState | ValueState>(request, {
     async read() {
-      const view = await openView(calls, await readableParts(), { stale: query.isStale });
+      const permitted = await readableParts();
+      const value = isPrefix ? null : await readSmallValue(request, interval, clientIndex);
+      if (value !== null) return value;
+      const { revision } = await openView(calls, permitted, { stale: query.isStale });
       // The permissions must not be older than the view.
-      const parts = await readableParts();
+      const intervals = await readableParts();
       const summary = await calls.host.runSliced(
-        summarize(calls.host, [...parts, ...floor], view.revision),
+        summarize(calls.host, [...intervals, ...floor], revision),
       );
       // A compaction discards deletions, so any compacted revision may have deleted a key. The
       // exception is a single key that still has a change.
       const horizon =
         isPrefix || summary.newestChange === 1 ? calls.host.replica.compactRevision : 0;
-      const read = { ...summary, intervals: parts, revision: view.revision, horizon };
-      return { ...read, index: indexes.indexOf(read, query.index("index") ?? 0) };
+      const index = indexes.indexOf({ intervals, revision, horizon, ...summary }, clientIndex);
+      return { intervals, revision, summary, index };
     },
-    changed: (state, signal) => nextChange(calls, [interval, ...floor], state.revision, signal),
+    // A query never waits after `readSmallValue`.
+    changed: (known, signal) =>
+      watches.next(calls, [interval, ...floor], (known as KvState).revision, signal),
   });
+  const { index } = state;
   const notFound = { status: 404, body: "", index };
+  const found = (stored: mvccpb.KeyValue): Reply => {
+    const entry = decodeEntry(stored);
+    return { status: 200, body: query.has("raw") ? entry.value : `[${entryJson(entry)}]`, index };
+  };
+  if ("stored" in state) return found(state.stored);
+  const { intervals, revision, summary } = state;
   if (isPrefix) {
     const separator = Buffer.from((keysOnly && query.get("separator")) || "").toString("latin1");
     const prefixLength = interval.start.length;
-    const body = await listKeys(request, {
-      intervals,
-      revision,
-      keysOnly,
-      prefixLength,
-      separator,
+    const listing = { intervals, revision, keysOnly, prefixLength, separator };
+    const body = await listKeys(request, listing, {
+      cache: listings,
+      summary,
+      prefix: interval.start,
     });
     if (body === null && !(keysOnly && target.length === 0)) return notFound;
     return { status: 200, body: body ?? "[]", index };
   }
+  // A compaction that has overtaken the scan makes the call fail.
+  if (summary.liveCount === 0 && revision >= calls.host.replica.compactRevision) return notFound;
   await budget.reserveForValue(calls.host.replica, interval.start, revision);
   return await budget.withPageSlot(async () => {
     const range = { key: interval.start, revision, serializable: true };
     const [stored] = (await calls.call(kv.range, range, { isStale: true })).kvs;
-    if (stored === undefined) return notFound;
-    const entry = decodeEntry(stored);
-    return { status: 200, body: query.has("raw") ? entry.value : `[${entryJson(entry)}]`, index };
+    return stored === undefined ? notFound : found(stored);
   }, 0);
+}
+
+/**
+ * Reads a key with a single call, if it has a value that is newer than `clientIndex` and too small to
+ * need a reservation of memory. Otherwise returns null.
+ */
+async function readSmallValue(
+  { calls, query }: ConsulRequest,
+  interval: Interval,
+  clientIndex: number,
+): Promise<ValueState | null> {
+  const { keys, revision } = calls.host.replica;
+  const key = interval.start;
+  if (clientIndex > 0 && keys.newestChange(interval, revision).liveRevision <= clientIndex)
+    return null;
+  const valueBytes = keys.valueBytes(key);
+  if (valueBytes < 0 || key.length + valueBytes > KV_SMALL_VALUE_BYTES) return null;
+  const { isStale } = query;
+  try {
+    // The value may grow before the call runs.
+    const options = { isStale, maxResponseBytes: 2 * KV_SMALL_VALUE_BYTES };
+    const [stored] = (await calls.call(kv.range, { key, serializable: isStale }, options)).kvs;
+    return stored && stored.modRevision > clientIndex
+      ? { index: stored.modRevision, stored }
+      : null;
+  } catch (error) {
+    if (isProblem(error, "ResponseTooLarge")) return null;
+    throw error;
+  }
 }
 
 function* summarize(
@@ -124,39 +185,6 @@ function* summarize(
     }
   }
   return { newestChange, liveCount, liveRevision };
-}
-
-/**
- * Waits for the next change in `intervals`. The watch needs no permission check, because its data is
- * not sent to the client. The next read checks permissions.
- */
-async function nextChange(
-  calls: Calls,
-  intervals: readonly Interval[],
-  after: number,
-  signal: AbortSignal,
-): Promise<void> {
-  if (signal.aborted) return;
-  const sender = typeof calls.caller.identity === "object" ? calls.caller.identity : { user: "" };
-  const identity = { ...sender, isPreauthorized: true };
-  const stream = calls.open(watchMethod.path, { identity, isStale: true });
-  const cancel = (): void => stream.cancel("canceled");
-  signal.addEventListener("abort", cancel);
-  for (const interval of intervals)
-    stream.write(
-      watchMethod.encode({ createRequest: { ...toRequest(interval), startRevision: after + 1 } }),
-    );
-  try {
-    for await (const response of calls.responses(stream, watchMethod.decode)) {
-      if (response.events.length > 0 || response.compactRevision !== 0) return;
-      if (response.canceled) throw new Problem("Unavailable", response.cancelReason);
-    }
-    throw new Problem("Stopped");
-  } catch (error) {
-    if (!signal.aborted) throw error;
-  } finally {
-    signal.removeEventListener("abort", cancel);
-  }
 }
 
 const PUT_VERBS = [

@@ -15,21 +15,21 @@ import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/r
 import { KvAccess, preauthorized } from "../kv/access.ts";
 import { Snapshot } from "../kv/snapshot.ts";
 import { MAX_AGENT_BODY_BYTES, MAX_SESSIONS, SESSION_TTL_FACTOR } from "../limits.ts";
-import { listJson } from "../model/json.ts";
+import { joinJson } from "../model/json.ts";
 import { lookUpNode } from "../model/name-lookup.ts";
 import { SESSIONS_PREFIX, sessionKey } from "../sessions/keys.ts";
 import {
   checkIdsOf,
-  decodeSession,
   parseSession,
   SERF_CHECK,
   type Session,
   type StoredSession,
   sessionJson,
+  storedSession,
 } from "../sessions/session.ts";
 import { NodeChecks } from "../sessions/session-checks.ts";
 import { SessionReaper } from "../sessions/session-reaper.ts";
-import { SessionTable } from "../sessions/session-table.ts";
+import { byId, SessionTable } from "../sessions/session-table.ts";
 import type { CatalogReader } from "./catalog-reader.ts";
 
 export class SessionRoutes {
@@ -60,7 +60,7 @@ export class SessionRoutes {
     const { table } = this;
     const read = (
       path: string,
-      select: (request: ConsulRequest) => Iterable<StoredSession>,
+      select: (request: ConsulRequest) => readonly StoredSession[],
     ): Route => ({
       method: "GET",
       path: `session/${path}`,
@@ -75,13 +75,13 @@ export class SessionRoutes {
       },
       { method: "PUT", path: "session/destroy/", handle: (request) => this.#destroy(request) },
       { method: "PUT", path: "session/renew/", handle: (request) => this.#renew(request) },
-      read("list", () => table.all()),
+      read("list", () => table.sorted()),
       read("node/", (request) => {
         const name = targetOf(request, "node name");
         const exact = table.ofNode(name);
         return exact.size > 0
-          ? exact
-          : lookUpNode(request, name, [...table.all()], ({ node }) => node);
+          ? [...exact].sort(byId)
+          : lookUpNode(request, name, table.sorted(), ({ node }) => node);
       }),
       read("info/", (request) => [table.get(targetOf(request, "session")) ?? []].flat()),
     ];
@@ -141,12 +141,12 @@ export class SessionRoutes {
 
   async #renew(request: ConsulRequest): Promise<Reply> {
     const session = await this.#find(request);
-    const { signal } = request;
+    const { signal } = request.calls;
     if (
       session !== null &&
       (session.lease === null || (await this.#etcd.renewLease(session.lease, { signal })))
     )
-      return jsonReply([sessionJson(session)]);
+      return { status: 200, body: `[${jsonOf(session)}]` };
     throw httpError(404, `Session id '${request.target.toString()}' not found`);
   }
 
@@ -157,13 +157,22 @@ export class SessionRoutes {
     if (!access.mayHaveSessions) throw new Problem("PermissionDenied");
     await linearize(request.calls);
     const stored = new Snapshot(request.calls).read(sessionKey(id));
-    const session = stored && decodeSession(stored.value);
-    if (session === null) return null;
-    if (!access.owns(session)) throw new Problem("PermissionDenied");
-    return { ...session, id, revision: stored!.modRevision, lease: stored!.lease || null };
+    if (stored === null) return null;
+    // The table may be behind the store.
+    const known = this.table.get(id);
+    const session =
+      known?.revision === stored.modRevision
+        ? known
+        : storedSession(id, stored.value, {
+            revision: stored.modRevision,
+            lease: stored.lease || null,
+          });
+    if (session !== null && !access.owns(session)) throw new Problem("PermissionDenied");
+    return session;
   }
 
-  async #list(request: ConsulRequest, select: () => Iterable<StoredSession>): Promise<Reply> {
+  /** @param select - returns the sessions sorted by ID. */
+  async #list(request: ConsulRequest, select: () => readonly StoredSession[]): Promise<Reply> {
     const { budget, calls, query } = request;
     const { table } = this;
     const { access, index } = await this.#blocking.run(request, {
@@ -172,14 +181,24 @@ export class SessionRoutes {
         // Neither the permissions nor the sessions may be older than the index.
         return { index: table.revision, access: await KvAccess.of(calls) };
       },
-      changed: (state, signal) => untilNotified(table, signal, () => table.revision > state.index),
+      changed: (state, signal) =>
+        untilNotified(
+          (check) => table.subscribe(check),
+          signal,
+          () => table.revision > state.index,
+        ),
     });
-    const sessions = [...select()].sort((a, b) => (a.id < b.id ? -1 : 1));
-    const job = listJson(sessions, (session) =>
-      access.owns(session) ? [sessionJson(session)] : [],
-    );
-    return { status: 200, body: await budget.withPageSlot(() => calls.host.runSliced(job)), index };
+    const job = joinJson(select(), (session) => (access.owns(session) ? [jsonOf(session)] : []));
+    const list = await budget.withPageSlot(() => calls.host.runSliced(job));
+    return { status: 200, body: `[${list}]`, index };
   }
+}
+
+/** A change of a session replaces its object. */
+const sessionTexts = new WeakMap<StoredSession, string>();
+
+function jsonOf(session: StoredSession): string {
+  return sessionTexts.getOrInsertComputed(session, () => JSON.stringify(sessionJson(session)));
 }
 
 function targetOf({ target }: ConsulRequest, subject: string): string {

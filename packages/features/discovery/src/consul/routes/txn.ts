@@ -2,14 +2,17 @@
 
 import { ofKey, ofPrefix } from "@kvorum/feature-kit";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
-import { parse } from "lossless-json";
 import { httpError } from "../errors.ts";
+import { parseExactJson } from "../http/exact-json.ts";
 import type { ConsulRequest, Reply, Route } from "../http/route.ts";
 import { entryJson, type KvEntry, storedKey } from "../kv/entry.ts";
 import { type KvOperation, READ_VERBS, WRITE_VERBS } from "../kv/plan.ts";
 import { isWrite, transact } from "../kv/transact.ts";
 import { MAX_TXN_OPERATIONS } from "../limits.ts";
 import { BodyFields } from "../model/body-fields.ts";
+import { joinJson } from "../model/json.ts";
+
+const VERBS = [...READ_VERBS, ...WRITE_VERBS];
 
 export function txnRoutes(host: ExtensionHost): Route[] {
   // Values are in base64.
@@ -46,20 +49,14 @@ async function handle(request: ConsulRequest): Promise<Reply> {
 }
 
 function* resultsJson(results: readonly KvEntry[]): Generator<void, string> {
-  const items: string[] = [];
-  for (const entry of results) {
-    items.push(`{"KV":${entryJson(entry)}}`);
-    yield;
-  }
-  return `{"Results":[${items.join(",")}],"Errors":null}`;
+  const items = yield* joinJson(results, (entry) => [`{"KV":${entryJson(entry)}}`]);
+  return `{"Results":[${items}],"Errors":null}`;
 }
 
 function parseOperations(body: Buffer, maxOperations: number): KvOperation[] {
   let items: unknown;
   try {
-    items = parse(body.toString(), null, (text) =>
-      /^\d{1,20}$/.test(text) ? BigInt(text) : Number(text),
-    );
+    items = parseExactJson(body.toString());
   } catch (error) {
     throw httpError(400, `Failed to parse body: ${(error as Error).message}`);
   }
@@ -79,7 +76,7 @@ function parseOperation(item: unknown, path: string): KvOperation {
   outer.rejectUnread();
   const fields = new BodyFields(given, `${path}.KV`);
   const text = fields.string("Verb");
-  const verb = [...READ_VERBS, ...WRITE_VERBS].find((one) => one === text);
+  const verb = VERBS.find((one) => one === text);
   if (verb === undefined) throw fields.invalid("Verb", "a KV operation, such as set or get");
   const name = fields.string("Key");
   if (name === "" && !verb.endsWith("-tree")) throw httpError(400, "Missing key name");

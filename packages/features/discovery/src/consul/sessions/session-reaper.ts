@@ -129,7 +129,7 @@ export class SessionReaper {
         throw error;
       });
     }
-    const batch = [...this.#due].slice(0, BATCH_SIZE);
+    const batch = this.#due.values().take(BATCH_SIZE).toArray();
     const outcomes = await Promise.allSettled(
       batch.map(async (id) => {
         this.#due.delete(id);

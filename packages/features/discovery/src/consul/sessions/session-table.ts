@@ -2,7 +2,9 @@ import { assertFeature } from "@kvorum/base";
 import type { KeyUpdate } from "@kvorum/catalog";
 import { MultiMap } from "../../member/multi-map.ts";
 import { SESSIONS_PREFIX } from "./keys.ts";
-import { decodeSession, type StoredSession } from "./session.ts";
+import { type StoredSession, storedSession } from "./session.ts";
+
+export const byId = (a: StoredSession, b: StoredSession): number => (a.id < b.id ? -1 : 1);
 
 /** The sessions of the cluster, in memory. A `CatalogFollower` calls the loading methods. */
 export class SessionTable {
@@ -13,6 +15,7 @@ export class SessionTable {
   readonly #byNode = new MultiMap<StoredSession>();
   readonly #byOwner = new MultiMap<StoredSession>();
   readonly #listeners = new Set<(ids: readonly string[] | null) => void>();
+  #sorted: readonly StoredSession[] | null = null;
 
   get size(): number {
     return this.#sessions.size;
@@ -24,6 +27,11 @@ export class SessionTable {
 
   all(): Iterable<StoredSession> {
     return this.#sessions.values();
+  }
+
+  /** All sessions, sorted by ID. Returns the same array until a session changes. */
+  sorted(): readonly StoredSession[] {
+    return (this.#sorted ??= [...this.all()].sort(byId));
   }
 
   ofNode(node: string): ReadonlySet<StoredSession> {
@@ -57,8 +65,7 @@ export class SessionTable {
       hasChanged = true;
       if (!key.startsWith(SESSIONS_PREFIX)) continue;
       const id = key.slice(SESSIONS_PREFIX.length);
-      const session = entry && decodeSession(entry.valueBytes);
-      this.#set(id, session && { ...session, id, revision: entry.revision, lease: entry.lease });
+      this.#set(id, entry && storedSession(id, entry.valueBytes, entry));
       ids.push(id);
     }
     if (this.revision > 0 && hasChanged) this.#notify(ids, revision);
@@ -80,6 +87,7 @@ export class SessionTable {
       this.#byNode.update(one.node, one, isPresent);
       this.#byOwner.update(one.owner, one, isPresent);
     };
+    this.#sorted = null;
     const previous = this.#sessions.get(id);
     if (previous !== undefined) index(previous, false);
     if (session === null) this.#sessions.delete(id);

@@ -122,8 +122,10 @@ export function decodeSession(value: Uint8Array): Session | null {
   return decode(value, (fields) => {
     const ids = (name: string) =>
       fields.list(name, MAX_SESSION_BYTES, (id, path) => checkText(path, id));
+    const { behavior, lockDelayMs } = readLock(fields);
     return {
-      ...readLock(fields),
+      behavior,
+      lockDelayMs,
       name: fields.text("name"),
       node: fields.text("node"),
       owner: fields.text("owner"),
@@ -134,6 +136,16 @@ export function decodeSession(value: Uint8Array): Session | null {
       needsAgent: fields.flag("needsAgent"),
     };
   });
+}
+
+/** Like `decodeSession`, with the metadata of the session's key. */
+export function storedSession(
+  id: string,
+  value: Uint8Array,
+  { revision, lease }: Pick<StoredSession, "revision" | "lease">,
+): StoredSession | null {
+  const session = decodeSession(value);
+  return session && { id, revision, lease, ...session };
 }
 
 export function encodeLock({ behavior, lockDelayMs }: Lock): Buffer {

@@ -108,9 +108,8 @@ export async function get(
     target: Buffer.from(path.slice(route.path.length)),
     query: new Query(queryString),
     isAnonymous: false,
-    calls: { host, caller: {}, throwIfCanceled: () => signal.throwIfAborted() },
+    calls: { host, caller: {}, signal, throwIfCanceled: () => signal.throwIfAborted() },
     budget: { withPageSlot: (work: () => unknown) => work() },
-    signal,
   } as unknown as ConsulRequest);
 }
 

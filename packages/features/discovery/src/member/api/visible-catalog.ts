@@ -1,6 +1,5 @@
 /** The part of the member's view that the caller of a request may read. */
 
-import { utf8ToBytes } from "@kvorum/base";
 import {
   type CatalogNode,
   type CatalogView,
@@ -21,12 +20,11 @@ import type { Calls } from "@kvorum/feature-kit";
 import {
   accessOf,
   type Consistency,
-  contains,
   isStaleRead,
   linearize,
-  ofRequest,
   Problem,
-  union,
+  permittedIntervals,
+  someContains,
 } from "@kvorum/feature-kit";
 import type { CatalogFollower } from "@kvorum/library/catalog";
 import { problems } from "./schemas.ts";
@@ -46,16 +44,18 @@ export async function catchUp(
 ): Promise<void> {
   const isStale = isStaleRead(calls, consistency);
   if (!isStale) await linearize(calls);
-  const timeout = new AbortController();
-  const timer = calls.host.timers.after(CATCH_UP_TIMEOUT_MS, () => timeout.abort());
-  const isCurrent = await follower.reaches(
-    isStale ? 1 : calls.host.replica.revision,
-    timeout.signal,
-  );
-  timer.cancel();
-  if (!isCurrent) throw new Problem("Unavailable", "the service catalog is still loading");
+  const revision = isStale ? 1 : calls.host.replica.revision;
+  if (follower.revision < revision) {
+    const timeout = new AbortController();
+    const timer = calls.host.timers.after(CATCH_UP_TIMEOUT_MS, () => timeout.abort());
+    const isCurrent = await follower.reaches(revision, timeout.signal);
+    timer.cancel();
+    if (!isCurrent) throw new Problem("Unavailable", "the service catalog is still loading");
+  }
   calls.revision = follower.revision;
 }
+
+const ANY_KEY = (): boolean => true;
 
 export class VisibleCatalog {
   readonly view: CatalogView;
@@ -81,17 +81,14 @@ export class VisibleCatalog {
     await catchUp(follower, calls, consistency);
     if (access === null || access.isRoot) return VisibleCatalog.complete(follower.view);
     const permits = (kind: "read" | "write") => {
-      const permitted = union(access.permissions.filter((one) => one[kind]).map(ofRequest));
-      return (key: string): boolean => {
-        const bytes = utf8ToBytes(key);
-        return permitted.some((interval) => contains(interval, bytes));
-      };
+      const permitted = permittedIntervals(access, kind);
+      return (key: string): boolean => someContains(permitted, Buffer.from(key));
     };
     return new VisibleCatalog(follower.view, permits("read"), permits("write"));
   }
 
   static complete(view: CatalogView): VisibleCatalog {
-    return new VisibleCatalog(view, () => true);
+    return new VisibleCatalog(view, ANY_KEY);
   }
 
   /** The catalog of a caller without credentials. */
@@ -150,12 +147,14 @@ export class VisibleCatalog {
 
   /** Whether the caller may read a node's record, its checks and its drain. */
   #canReadNode(name: string): boolean {
+    if (this.canRead === ANY_KEY) return true;
     const checks = definitionKey({ service: NODE_CHECKS, id: name });
     return [nodeKey(name), nodeDrainKey(name), checks].every(this.canRead);
   }
 
   /** Returns the parts of a node's state that the caller may read. */
   nodeFacts(name: string, { node, nodeDrain } = this.#factsOf(name)): NodeFacts {
+    if (this.canRead === ANY_KEY) return { node, nodeDrain };
     const canReadChecks = this.canRead(definitionKey({ service: NODE_CHECKS, id: name }));
     // Only registered checks have a type. The others are part of the agent's record.
     const checks = node?.checks.filter(({ type }) => canReadChecks || type === undefined) ?? [];
