@@ -46,17 +46,7 @@ export function writeInstallation({ folder, tarball, arch, work }) {
   mkdirSync(lib);
   output("tar", ["-xzf", tarball, "-C", lib, "--strip-components=1"]);
   installDependencies({ lib, arch, work });
-  const manuals = [
-    "ARCHITECTURE.md",
-    "CHANGELOG.md",
-    "CONTRIBUTING.md",
-    "SECURITY.md",
-    "LICENSE",
-    "docs",
-    "examples",
-    "man",
-    "packages",
-  ];
+  const manuals = ["CHANGELOG.md", "SECURITY.md", "LICENSE", "docs", "examples", "man"];
   for (const name of manuals) renameSync(join(lib, name), join(folder, name));
   rmSync(join(lib, "README.md"));
   cpSync(join(root, "deploy", "archive"), folder, { recursive: true });

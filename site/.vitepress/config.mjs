@@ -47,13 +47,6 @@ export default defineConfig({
     ],
     sidebar: sidebar(),
     outline: [2, 3],
-    search: {
-      provider: "local",
-      options: {
-        // The READMEs of internal packages would crowd out the manual.
-        _render: (text, env, markdown) =>
-          env.relativePath.startsWith("packages/") ? "" : markdown.render(text, env),
-      },
-    },
+    search: { provider: "local" },
   },
 });

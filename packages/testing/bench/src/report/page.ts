@@ -17,8 +17,8 @@ import { renderTable, table } from "./tables.ts";
 const RESULTS = "packages/testing/bench/results.json";
 const DISK_RESULTS = "packages/testing/bench/disk-results.json";
 const SURVEY_RESULTS = "packages/testing/bench/survey-results.json";
-const SURVEY_PAGE = "docs/reference/benchmark-survey.md";
-const DISKS_PAGE = "docs/reference/benchmark-disks.md";
+const SURVEY_PAGE = "packages/testing/bench/benchmark-survey.md";
+const DISKS_PAGE = "packages/testing/bench/benchmark-disks.md";
 const PAGE = "docs/reference/benchmarks.md";
 const SERVERS = ["kvorum", "etcd"];
 
@@ -103,7 +103,7 @@ export function generateFiles(
         benchmarks: `${summary(readmeHighlights, rows)}\n\n${[versions, ...separateCases(rows.filter(isInReadme))].join("\n")}`,
       }),
     ],
-    ["docs/reference/benchmark-results.md", allResults(results)],
+    ["packages/testing/bench/benchmark-results.md", allResults(results)],
     ["docs/images/benchmark-throughput.svg", chart("throughput", "Throughput", "Higher")],
     ["docs/images/benchmark-costs.svg", chart("costs", "Time, CPU and memory", "Lower")],
   ]);
@@ -151,8 +151,8 @@ function allResults(results: Results): string {
 ${describeRun(results)}
 
 A figure without a range was measured once. A ratio above 1 means that Kvorum is better.
-[Benchmarks](benchmarks.md) has the summary and the method, and the
-[benchmark package](../../packages/testing/bench/README.md) describes each case.
+[Benchmarks](../../../docs/reference/benchmarks.md) has the summary and the method, and the
+[benchmark package](README.md) describes each case.
 
 ${renderTable(results.rows, SERVERS)}
 

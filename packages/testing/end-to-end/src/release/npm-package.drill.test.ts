@@ -329,12 +329,7 @@ test("a git URL installs the same package", { skip: skipGit }, () => {
   assert.match(run("npx", ["etcdctl", "version"], project), /^etcdctl version: /);
   const loaded = 'const { Etcd } = require("kvorum"); console.log(Etcd.name)';
   assert.equal(run(process.execPath, ["-e", loaded], project), "Etcd\n");
-  const ofPackages = readdirSync(join(installed, "packages"), {
-    recursive: true,
-    withFileTypes: true,
-  });
-  const others = ofPackages.filter((entry) => entry.isFile() && entry.name !== "README.md");
-  assert.deepEqual(others, [], "the package contains source files");
+  assert.ok(!existsSync(join(installed, "packages")), "the package contains source files");
 });
 
 test("npm install -g of a git URL prints the command to run instead", () => {
