@@ -16,6 +16,13 @@ export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
   {
     releases: ["0.13.0"],
     finding:
+      /^test failed: a client certificate identifies the caller.*has no verified certificate/s,
+    wrongResult:
+      "a member without peer TLS rejected the maintenance calls that another one forwarded",
+  },
+  {
+    releases: ["0.13.0"],
+    finding:
       /^(new library: canceled update .*now: TypeError: |test failed: (a callback that modifies its argument|a read returns the stored value).*)update\(\): the callback modified its argument/s,
     wrongResult: "update() resolved although it dropped an edit that its callback did not return",
   },
