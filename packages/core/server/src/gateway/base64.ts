@@ -16,11 +16,14 @@ function makeTable(last: string): Uint8Array {
 }
 
 /** Below this size, the native decoder's call overhead outweighs its speed. */
-const LONG_TEXT_BYTES = 1024;
+const LONG_TEXT_BYTES = 192;
 /** A multiple of four. */
 const PIECE_CHARS = 48 * 1024;
 
-/** Decodes base64 given as ASCII bytes. Returns null if the input is invalid. */
+/**
+ * Decodes base64 given as ASCII bytes. Returns null if the input is invalid. The result may share its
+ * memory with other buffers, so copy it to keep it.
+ */
 export function decodeBase64(text: Uint8Array): Uint8Array | null {
   if (text.length >= LONG_TEXT_BYTES && text.length % 4 === 0) {
     const bytes = decodeNatively(text);
@@ -37,7 +40,7 @@ export function decodeBase64(text: Uint8Array): Uint8Array | null {
  */
 function decodeNatively(text: Uint8Array): Uint8Array | null {
   const source = Buffer.from(text.buffer, text.byteOffset, text.length);
-  const bytes = Buffer.allocUnsafeSlow((text.length / 4) * 3);
+  const bytes = Buffer.allocUnsafe((text.length / 4) * 3);
   let length = 0;
   for (let start = 0; start < text.length; start += PIECE_CHARS) {
     // If an earlier chunk decoded to too few bytes, there was padding in the middle of the input.
@@ -62,7 +65,7 @@ function decodeSlowly(text: Uint8Array): Uint8Array | null {
       break;
     }
   }
-  const output = new Uint8Array(Math.floor((text.length / 4) * 3) + 3);
+  const output = Buffer.allocUnsafe(Math.floor((text.length / 4) * 3) + 3);
   let length = 0;
   let bits = 0;
   let digits = 0;

@@ -29,6 +29,7 @@ const MAX_NAME_BYTES = 64;
  * search.
  */
 const SHORT_STRING_BYTES = 64;
+const MAX_INITIAL_BYTES = 64 * 1024;
 
 interface FieldPlan {
   readonly field: FieldDescriptor;
@@ -83,7 +84,7 @@ const OPEN_ARRAY = 0x5b;
 const CLOSE_ARRAY = 0x5d;
 
 class Decoder {
-  readonly output = new ProtoBuilder();
+  readonly output: ProtoBuilder;
   readonly #text: Buffer;
   #position = 0;
   #depth = 0;
@@ -91,6 +92,8 @@ class Decoder {
   #hasEscapes = false;
 
   constructor(text: Uint8Array) {
+    // A message is seldom larger than its JSON, which may however be mostly unknown fields.
+    this.output = new ProtoBuilder(Math.min(text.length, MAX_INITIAL_BYTES));
     this.#text = Buffer.from(text.buffer, text.byteOffset, text.length);
   }
 

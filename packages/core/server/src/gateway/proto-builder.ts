@@ -5,11 +5,13 @@
 
 import { int64Size, writeBigInt, writeCounter } from "@kvorum/proto";
 
-const INITIAL_BYTES = 256;
-
 export class ProtoBuilder {
-  #bytes = new Uint8Array(INITIAL_BYTES);
+  #bytes: Uint8Array;
   #length = 0;
+
+  constructor(initialBytes: number) {
+    this.#bytes = new Uint8Array(initialBytes);
+  }
 
   get length(): number {
     return this.#length;

@@ -153,12 +153,7 @@ export class NodeExchange implements HttpExchange {
   respond(status: number, body: string | Uint8Array, options?: { isChunked?: boolean }): void {
     if (this.#isDone) return;
     this.#isDone = true;
-    // Node.js writes a latin1 string together with the headers, which is faster for a short body.
-    const isShortAscii =
-      typeof body === "string" &&
-      body.length <= MAX_JOINED_BODY_BYTES &&
-      Buffer.byteLength(body) === body.length;
-    const data = typeof body === "string" && !isShortAscii ? Buffer.from(body, "utf8") : body;
+    const data = encoded(body);
     if (options?.isChunked === true) this.setHeader("Transfer-Encoding", "chunked");
     else if (this.#indexOfField("Content-Length") === this.#fields.length)
       this.#fields.push("Content-Length", String(data.length));
@@ -178,9 +173,7 @@ export class NodeExchange implements HttpExchange {
     // one HTTP chunk. Some clients parse each chunk as one message.
     const { socket } = this.#response;
     if (socket) corkUntilNextTick(socket);
-    // Convert a string to a Buffer first. Otherwise Node would scan it twice: once for its length
-    // and once to write it.
-    this.#response.write(typeof data === "string" ? Buffer.from(data, "utf8") : data);
+    this.#response.write(encoded(data), "latin1");
     return this.#response.writableLength <= this.#maxQueuedBytes;
   }
 
@@ -253,6 +246,16 @@ export class NodeExchange implements HttpExchange {
 
 /** Node.js copies a string of up to 16 KiB, including the headers, without allocating. */
 const MAX_JOINED_BODY_BYTES = 12 * 1024;
+
+/**
+ * Returns bytes, or a string that can be written as latin1, which Node.js joins with the headers. It
+ * would scan any other string twice: once for its length and once to write it.
+ */
+function encoded(data: string | Uint8Array): string | Uint8Array {
+  if (typeof data !== "string") return data;
+  const isShortAscii = data.length <= MAX_JOINED_BODY_BYTES && Buffer.byteLength(data) === data.length;
+  return isShortAscii ? data : Buffer.from(data, "utf8");
+}
 
 function isSameName(a: string, b: string): boolean {
   return a.length === b.length && (a === b || a.toLowerCase() === b.toLowerCase());
