@@ -60,8 +60,7 @@ export function libraryPage() {
 
 ${NOTICE}
 
-[The guide](../develop/library.md) introduces the library, and [Library examples](../develop/library-examples.md) has an example of
-each call.
+[The guide](../develop/library.md) introduces the library, with an example of each call.
 
 ${sections.join("\n")}`;
 }

@@ -1,4 +1,4 @@
-/** Runs all rules. docs/reference/doctor.md lists their thresholds. */
+/** Runs all rules. docs/spec/doctor.md lists their thresholds. */
 
 import type { Evidence } from "./evidence/evidence.ts";
 import { availability, certificates } from "./rules/availability.ts";

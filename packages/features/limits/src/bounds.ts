@@ -1,4 +1,4 @@
-/** The bounds of this feature's own memory and delays. docs/reference/quotas.md lists those that users see. */
+/** The bounds of this feature's own memory and delays. docs/operate/quotas.md lists those that users see. */
 
 /** How long a request waits for its rate limit before it is rejected. */
 export const MAX_WAIT_MS = 1000;

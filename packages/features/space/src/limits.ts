@@ -1,4 +1,4 @@
-/** The thresholds of automatic maintenance. docs/reference/maintenance.md lists them for operators. */
+/** The thresholds of automatic maintenance. docs/operate/maintenance.md lists them for operators. */
 
 const HOUR_MS = 3_600_000;
 

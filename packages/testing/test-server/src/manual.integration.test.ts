@@ -14,9 +14,7 @@ import { transformSync } from "esbuild";
 import { startEtcd, type TestEtcd } from "./index.ts";
 
 const root = fileURLToPath(new URL("../../../..", import.meta.url));
-const manual = ["library.md", "library-examples.md"]
-  .map((page) => readFileSync(join(root, "docs/develop", page), "utf8"))
-  .join("\n");
+const manual = readFileSync(join(root, "docs/develop/library.md"), "utf8");
 const modules: Readonly<Record<string, string>> = {
   kvorum: import.meta.resolve("@kvorum/library"),
   "kvorum/testing": import.meta.resolve("./index.js"),

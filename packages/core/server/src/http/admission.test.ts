@@ -58,7 +58,7 @@ for (const row of TABLE.trim().split("\n").slice(2)) {
   });
 }
 
-test("the manual has the same table", () => {
-  const page = join(repositoryRoot, "docs/reference/capacity.md");
+test("the specification has the same table", () => {
+  const page = join(repositoryRoot, "docs/spec/overload.md");
   assert.ok(readFileSync(page, "utf8").includes(TABLE));
 });

@@ -1,6 +1,6 @@
 /**
  * Decides whether an HTTP message may start to take memory from a budget. "HTTP buffers" in
- * docs/reference/capacity.md has the resulting table.
+ * docs/spec/overload.md has the resulting table.
  */
 
 import {

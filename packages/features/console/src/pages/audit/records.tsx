@@ -1,4 +1,4 @@
-/** Displays audit records. docs/reference/audit.md describes their fields. */
+/** Displays audit records. docs/operate/audit.md describes their fields. */
 
 import { fromBase64 } from "@kvorum/key-formats/bytes";
 import { compareKeys, prefixEnd } from "../../text/bytes.ts";

@@ -1,6 +1,6 @@
 /**
  * Reproduces the problems that involve several members. The test numbers refer to the causes in
- * docs/reference/doctor.md.
+ * docs/spec/doctor.md.
  */
 
 import assert from "node:assert/strict";

@@ -1,6 +1,6 @@
 /**
  * Reproduces the problems that involve a single member. The test numbers refer to the causes in
- * docs/reference/doctor.md.
+ * docs/spec/doctor.md.
  */
 
 import assert from "node:assert/strict";
