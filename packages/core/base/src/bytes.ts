@@ -48,7 +48,8 @@ export function bytesToUtf8WithBom(bytes: Uint8Array, start = 0): string {
 }
 
 export function utf8ToBytes(text: string): Uint8Array {
-  return textEncoder.encode(text);
+  const isShortAscii = text.length <= SHORT_TEXT_CHARS && !/[\x80-\uffff]/.test(text);
+  return isShortAscii ? latin1ToBytes(text) : textEncoder.encode(text);
 }
 
 /** Encodes as lowercase hexadecimal, two digits per byte. */

@@ -367,7 +367,7 @@ function guardHandler(
 ): RouteHandler {
   return (exchange, path, query) => {
     if (supervisor.failure !== null) return plainError(exchange, 503, supervisor.failure);
-    const handle = async (): Promise<void> => handler(exchange, path, query);
+    const handle = async (): Promise<void> => await handler(exchange, path, query);
     handle().catch((error: unknown) => {
       supervisor.report(pattern, error);
       if (exchange.hasBegun) exchange.destroy();

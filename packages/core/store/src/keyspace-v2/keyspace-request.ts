@@ -55,7 +55,7 @@ export function encodeKeyspaceRequest(id: bigint, request: KeyspaceRequest): Uin
     Path: latin1ToPooledBytes(request.path ?? ""),
     Val: latin1ToPooledBytes(request.value ?? ""),
     Dir: request.isDirectory ?? false,
-    PrevValue: latin1ToBytes(request.previousValue ?? ""),
+    PrevValue: request.previousValue ? latin1ToPooledBytes(request.previousValue) : EMPTY_BYTES,
     PrevIndex: request.previousIndex ?? 0n,
     PrevExist: request.previousExists ?? null,
     Expiration: request.expiration ?? 0n,

@@ -529,7 +529,11 @@ export class Keyspace {
 
   #lookUp(path: ByteText): TreeNode | null {
     let node: TreeNode | undefined = this.#root;
-    for (const name of path.split("/")) if (name !== "") node = node?.children?.get(name);
+    for (let start = 0, end = 0; start < path.length && node !== undefined; start = end + 1) {
+      end = path.indexOf("/", start);
+      if (end < 0) end = path.length;
+      if (end > start) node = node.children?.get(path.slice(start, end));
+    }
     return node ?? null;
   }
 

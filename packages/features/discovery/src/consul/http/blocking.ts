@@ -48,7 +48,7 @@ export class BlockingQueries {
     const knownIndex = query.index("index") ?? 0;
     const waitMs = query.waitMs > 0 ? Math.min(query.waitMs, MAX_WAIT_MS) : DEFAULT_WAIT_MS;
     const isDue = ({ index, isUncertain }: State): boolean => index > knownIndex && !isUncertain;
-    if (!query.isStale) await this.#floor.settle();
+    if (!query.isStale && !this.#floor.isSettled) await this.#floor.settle();
     let state = await watched.read();
     if (isDue(state)) return state;
     if (this.count >= MAX_BLOCKING_QUERIES) throw httpError(429, "Too many blocking queries");

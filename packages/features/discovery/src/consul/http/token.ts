@@ -16,13 +16,13 @@ import type { Query } from "./query.ts";
  * disabled.
  * @throws Problem if the token is invalid.
  */
-export async function identify(
+export function identify(
   host: ExtensionHost,
   exchange: HttpExchange,
   query: Query,
 ): Promise<Caller> {
   const token = host.replica.isAuthEnabled ? tokenOf(exchange, query) : "";
-  return await identifyBy(host, exchange, token === "" ? null : passwordCredentials(token));
+  return identifyBy(host, exchange, token === "" ? null : passwordCredentials(token));
 }
 
 function tokenOf(exchange: HttpExchange, query: Query): string {

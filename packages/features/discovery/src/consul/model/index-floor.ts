@@ -62,6 +62,11 @@ export class IndexFloor {
     if (!this.#hasFailed) await this.#writeIfDue();
   }
 
+  /** Whether `settle` has nothing to wait for. */
+  get isSettled(): boolean {
+    return this.#writing === null && !this.#isDue;
+  }
+
   get #isDue(): boolean {
     return this.#raisesCount > 0 || this.authState !== this.#recordedAuthState;
   }

@@ -90,7 +90,7 @@ async function get(
   const clientIndex = query.index("index") ?? 0;
   const state = await blocking.run<KvState | ValueState>(request, {
     async read() {
-      const permitted = await readableParts();
+      const permitted = calls.host.replica.isAuthEnabled ? await readableParts() : [interval];
       const value = isPrefix ? null : await readSmallValue(request, interval, clientIndex);
       if (value !== null) return value;
       const { revision } = await openView(calls, permitted, { stale: query.isStale });

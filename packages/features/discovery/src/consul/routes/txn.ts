@@ -12,6 +12,7 @@ import { MAX_TXN_OPERATIONS } from "../limits.ts";
 import { BodyFields } from "../model/body-fields.ts";
 import { joinJson } from "../model/json.ts";
 
+const MAX_UINT64 = 2n ** 64n - 1n;
 const VERBS = [...READ_VERBS, ...WRITE_VERBS];
 
 export function txnRoutes(host: ExtensionHost): Route[] {
@@ -81,17 +82,20 @@ function parseOperation(item: unknown, path: string): KvOperation {
   const name = fields.string("Key");
   if (name === "" && !verb.endsWith("-tree")) throw httpError(400, "Missing key name");
   const value = fields.string("Value");
-  if (!/^[A-Za-z\d+/]*={0,2}$/.test(value) || value.length % 4 !== 0)
+  const bytes = Buffer.from(value, "base64");
+  // The native round trip is much faster than the pattern, and proves the usual case.
+  const isCanonical = bytes.toBase64() === value;
+  if (!isCanonical && (!/^[A-Za-z\d+/]*={0,2}$/.test(value) || value.length % 4 !== 0))
     throw fields.invalid("Value", "in base64");
   const uint64 = (field: string): bigint => {
     const number = fields.take(field) ?? 0n;
-    if (typeof number === "bigint" && number < 2n ** 64n) return number;
+    if (typeof number === "bigint" && number <= MAX_UINT64) return number;
     throw fields.invalid(field, "an unsigned 64-bit integer");
   };
   const operation = {
     verb,
     key: storedKey(Buffer.from(name)),
-    value: Buffer.from(value, "base64"),
+    value: bytes,
     flags: uint64("Flags"),
     index: Number(uint64("Index")),
     session: fields.string("Session"),
