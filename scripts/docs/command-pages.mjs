@@ -11,7 +11,7 @@ import {
   visibleSubcommands,
 } from "../command-tables.mjs";
 import { describeFlag, flagTable } from "./flag-tables.mjs";
-import { blocks, escaped, NOTICE, table } from "./markdown.mjs";
+import { blocks, escaped, NOTICE } from "./markdown.mjs";
 
 export function commandPages() {
   return {
@@ -49,15 +49,12 @@ two proxy commands do not. [etcdctl](commands/etcdctl.md), [etcdutl](commands/et
 }
 
 function toolPage({ root, globalFlags }, introduction, title = root.name) {
-  const index = visibleSubcommands(root).map(({ name, summary }) => [
-    `[${name}](#${root.name}-${name})`,
-    escaped(summary),
-  ]);
+  const index = visibleSubcommands(root).map(({ name }) => `[${name}](#${root.name}-${name})`);
   return blocks(
     `# ${title}`,
     NOTICE,
     introduction,
-    table(["Command", "Description"], index),
+    `Commands: ${index.join(", ")}.`,
     "## Global flags",
     flagTable(globalFlags.map(describeFlag)),
     ...entries(root, root.name).map(section),
