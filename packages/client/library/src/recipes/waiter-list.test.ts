@@ -46,20 +46,50 @@ test("a rejected watch fails all waiters that share it, but not later ones", asy
   await later;
 });
 
+interface ModelWaiter {
+  /** Null for a key that a restore has brought back after its waiter left. */
+  readonly abort: AbortController | null;
+  handle?: LockHandle;
+  hasFailed?: true;
+  wasAllowed?: boolean;
+}
+
 for (const seed of testSeeds("1-6")) {
   test(`waiters proceed exactly when a read of the queue allows it (seed ${seed})`, async () => {
     const random = new SeededRandom(seed);
     const etcd = new SmallEtcd();
     const stores = [etcd.connect().store, etcd.connect().store];
     const isSemaphore = seed % 2 === 0;
-    const queue: { abort: AbortController; handle?: LockHandle; hasFailed?: true }[] = [];
+    let queue: ModelWaiter[] = [];
+    let backup = { restore: etcd.backUp(), queue: [...queue] };
+    /** Lets the clients reconnect, and checks that only the blocked waiters that are lost fail. */
+    const reconnect = async (remaining: ModelWaiter[]): Promise<void> => {
+      await settled();
+      etcd.time.advance(1000);
+      await settled();
+      for (const waiter of queue) {
+        const isLost = !remaining.includes(waiter) && waiter.handle === undefined;
+        assert.equal(waiter.hasFailed === true, isLost && waiter.abort !== null);
+      }
+      queue = remaining;
+    };
     const read = () => stores[0]!.getAll({ prefix: "n/" }, { sort: { by: "createRevision" } });
     etcd.onCall = (method) => method === "Watch" && random.chance(1, 4) && etcd.compact();
-    for (let step = 0; step < 120; step++) {
-      if (queue.length === 0 || random.chance(6, 10)) {
+    for (let step = 0; step < 160; step++) {
+      const action = random.below(40);
+      if (action < 4) backup = { restore: etcd.backUp(), queue: [...queue] };
+      else if (action < 6) {
+        backup.restore();
+        await reconnect(backup.queue.map((one) => (queue.includes(one) ? one : { abort: null })));
+      } else if (action === 6) {
+        etcd.watchRejection = "etcdserver: permission denied";
+        etcd.interruptWatches();
+        await reconnect(queue.filter(({ abort, handle }) => abort === null || handle));
+        etcd.watchRejection = null;
+      } else if (queue.length === 0 || random.chance(6, 10)) {
         const [store, abort] = [random.pick(stores), new AbortController()];
         const options = { signal: abort.signal };
-        const waiter: (typeof queue)[number] = { abort };
+        const waiter: ModelWaiter = { abort };
         queue.push(waiter);
         const acquired = isSemaphore
           ? new Semaphore(store, "n", { permits: 3 }).acquire(options)
@@ -72,19 +102,20 @@ for (const seed of testSeeds("1-6")) {
         const at = random.below(random.chance(1, 2) ? 1 : queue.length);
         const waiter = queue.splice(at, 1)[0]!;
         if (waiter.handle !== undefined) await waiter.handle.release();
-        else if (random.chance(1, 2)) waiter.abort.abort();
+        else if (waiter.abort !== null && random.chance(1, 2)) waiter.abort.abort();
         else await stores[0]!.delete((await read())[at]!.key);
         await settled();
-        assert.ok(waiter.handle !== undefined || waiter.hasFailed);
+        assert.ok(waiter.abort === null || waiter.handle !== undefined || waiter.hasFailed);
       }
       await settled();
       const kinds = (await read()).map(({ value }) => value);
-      assert.deepEqual(
-        queue.map(({ handle }) => handle !== undefined),
-        kinds.map((_, i) =>
-          isSemaphore ? i < 3 : i === 0 || kinds.slice(0, i + 1).every((kind) => kind === "read"),
-        ),
-      );
+      assert.equal(kinds.length, queue.length);
+      for (const [i, waiter] of queue.entries()) {
+        waiter.wasAllowed ||= isSemaphore
+          ? i < 3
+          : i === 0 || kinds.slice(0, i + 1).every((kind) => kind === "read");
+        assert.equal(waiter.handle !== undefined, waiter.wasAllowed && waiter.abort !== null);
+      }
     }
   });
 }

@@ -131,6 +131,23 @@ export class SmallEtcd {
     this.#compactRevision = this.#revision;
   }
 
+  /** Fails all watch streams with a temporary error. */
+  interruptWatches(): void {
+    const failure = new CallFailure({ status: 14, message: "restarting", isSent: true });
+    for (const stream of this.#watches.keys()) stream.end(failure);
+  }
+
+  /** Returns a function that restores the current keys and revision, and interrupts all watches. */
+  backUp(): () => void {
+    const [revision, entries] = [this.#revision, [...this.#entries]];
+    return () => {
+      this.interruptWatches();
+      this.#revision = this.#compactRevision = revision;
+      this.#entries = [...entries];
+      this.#history.length = 0;
+    };
+  }
+
   #begin(path: string, metadata: CallMetadata): string {
     const method = methodOf(path);
     this.calls.push(method);

@@ -4,6 +4,7 @@ import { SeededRandom } from "@kvorum/base";
 import { testSeeds } from "@kvorum/base/testing";
 import type { HistoryRange } from "../interfaces.ts";
 import { bytes, StoreHarness, text } from "../testing/store-harness.ts";
+import { writeRevisionBump } from "./revision-bump.ts";
 
 /** Returns the changes of `keys` that a scan visits, and the number of other changes. */
 function scan(h: StoreHarness, range: HistoryRange, keys: readonly string[], limit: number) {
@@ -26,7 +27,7 @@ test("a scan for a rarely changed key reads no other changes", () => {
 });
 
 for (const seed of testSeeds("1-2")) {
-  test(`a scan for keys matches a full scan across compactions and restarts (seed ${seed})`, () => {
+  test(`a scan for keys matches a full scan across compactions, restarts and restores (seed ${seed})`, () => {
     const random = new SeededRandom(seed);
     const h = new StoreHarness();
     const names = ["hot", "a", "b", "c", "d", "e"];
@@ -37,8 +38,15 @@ for (const seed of testSeeds("1-2")) {
       if (random.chance(1, 20)) h.delete(key, random.pick(["", "z"]));
       else if (random.chance(1, 10)) h.txn({ success: [put("x"), put(key), put("y")] });
       else h.put(key === "hot" || random.chance(1, 3) ? key : "other", `${step}`);
+      if (step === 8900) {
+        writeRevisionBump(h.backend, h.store.revision + 5000);
+        h.backend.commit();
+        h.reopen();
+      }
       if (step % 1500 !== 0) continue;
-      if (random.chance(1, 2)) h.compact(step / 5, { isFinished: random.chance(1, 2) });
+      if (step < 8900 && random.chance(1, 2)) {
+        h.compact(step / 5, { isFinished: random.chance(1, 2) });
+      }
       if (random.chance(1, 3)) h.reopen();
       const { revision, compactRevision } = h.store.history;
       for (let i = 0; i < 8; i++) {
