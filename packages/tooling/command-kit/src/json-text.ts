@@ -74,7 +74,7 @@ export function writeJson(
     // Go encodes a oneof as a nested object under the oneof's name.
     if (field.oneof !== null) output.text(`${goName(field.oneof)}":{"`);
     output.text(field.name).text('":');
-    if (field.repeated) writeList(output, field, value as readonly unknown[], options);
+    if (field.repeated) writeList(output, field, value as Iterable<unknown>, options);
     else writeValue(output, field, value, options);
     if (field.oneof !== null) output.text("}");
   }
@@ -85,11 +85,13 @@ export function writeJson(
 function writeList(
   output: Output,
   field: FieldDescriptor,
-  items: readonly unknown[],
+  items: Iterable<unknown>,
   options: JsonOptions,
 ): void {
-  for (let i = 0; i < items.length; i++) {
-    writeValue(output.text(i === 0 ? "[" : ","), field, items[i], options);
+  let separator = "[";
+  for (const item of items) {
+    writeValue(output.text(separator), field, item, options);
+    separator = ",";
   }
   output.text("]");
 }
@@ -104,7 +106,7 @@ function writeValue(
   else if (field.type === "bytes")
     output
       .text('"')
-      .text((value as Uint8Array).toBase64())
+      .base64(value as Uint8Array)
       .text('"');
   else if (field.type === "string") output.text(jsonString(value as string));
   else if (options.hexFields?.has(field.name)) output.text(`"${(value as bigint).toString(16)}"`);

@@ -8,6 +8,12 @@ const INITIAL_BYTES = 1024;
 const CHUNK_BYTES = 256 * 1024;
 /** Up to this length, a loop encodes a string faster than a native call. */
 const SHORT_TEXT_CHARS = 32;
+/** Up to this length, a loop encodes base64 faster than two native calls. */
+const SHORT_BASE64_BYTES = 128;
+const BASE64_DIGITS = Buffer.from(
+  "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/",
+);
+const PADDING = 0x3d;
 const NEWLINE = 10;
 
 /** Encodes the text and bytes of one result into a buffer, and writes it whenever it is full. */
@@ -36,6 +42,27 @@ export class Output {
   bytes(bytes: Uint8Array): this {
     const buffer = this.#reserve(bytes.length);
     this.#length = copyBytes(buffer, this.#length, bytes, 0, bytes.length);
+    return this;
+  }
+
+  base64(bytes: Uint8Array): this {
+    const { length } = bytes;
+    const buffer = this.#reserve(4 * Math.ceil(length / 3));
+    let at = this.#length;
+    if (length > SHORT_BASE64_BYTES) at += buffer.write(bytes.toBase64(), at, "latin1");
+    else {
+      for (let i = 0; i < length; i += 3) {
+        const hasSecond = i + 1 < length;
+        const hasThird = i + 2 < length;
+        const bits =
+          (bytes[i]! << 16) | (hasSecond ? bytes[i + 1]! << 8 : 0) | (hasThird ? bytes[i + 2]! : 0);
+        buffer[at++] = BASE64_DIGITS[bits >> 18]!;
+        buffer[at++] = BASE64_DIGITS[(bits >> 12) & 63]!;
+        buffer[at++] = hasSecond ? BASE64_DIGITS[(bits >> 6) & 63]! : PADDING;
+        buffer[at++] = hasThird ? BASE64_DIGITS[bits & 63]! : PADDING;
+      }
+    }
+    this.#length = at;
     return this;
   }
 

@@ -1,6 +1,7 @@
 import { type Client, kv } from "@kvorum/client";
 import { badArguments, type CommandCall } from "@kvorum/command-kit";
 import type { Init, etcdserverpb as pb } from "@kvorum/proto";
+import { decodeLazyRange } from "../lazy-range.ts";
 import { rangeRequest } from "../operations.ts";
 import { getRendering } from "../render/kv.ts";
 import { withClient } from "../session.ts";
@@ -18,7 +19,7 @@ export async function run(call: CommandCall): Promise<number> {
     }
     const response = flags.bool("stream")
       ? await rangeStream(client, request, options)
-      : await client.unary(kv.range, request, options);
+      : await client.unary({ ...kv.range, decode: decodeLazyRange }, request, options);
     if (flags.bool("count-only") && session.format !== "fields") {
       throw badArguments("--count-only is only for `--write-out=fields`");
     }

@@ -2,6 +2,7 @@
 
 import { messageRendering, type Output, type Rendering } from "@kvorum/command-kit";
 import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
+import type { LazyRange } from "../lazy-range.ts";
 import { headerFields } from "./header.ts";
 
 export interface KvOptions {
@@ -36,7 +37,7 @@ export function keyValueFields(
 }
 
 export function getRendering(
-  response: pb.RangeResponse,
+  response: LazyRange,
   options: KvOptions & { readonly valueOnly?: boolean },
 ): Rendering {
   return messageRendering(pb.messageTypes["RangeResponse"]!, response, {
