@@ -131,13 +131,12 @@ export class RangeIndex<T> {
   #removeBelow(node: number, begin: string, end: string): number {
     assert(node !== 0, "range is not in the index");
     const order = this.#compare(begin, end, node);
-    if (order < 0) {
-      this.#left[node] = this.#removeBelow(this.#left[node]!, begin, end);
-      return this.#balance(node);
-    }
-    if (order > 0) {
-      this.#right[node] = this.#removeBelow(this.#right[node]!, begin, end);
-      return this.#balance(node);
+    if (order !== 0) {
+      const children = order < 0 ? this.#left : this.#right;
+      const height = this.#height[children[node]!];
+      const child = (children[node] = this.#removeBelow(children[node]!, begin, end));
+      const isUnchanged = this.#height[child] === height && this.#maxEnds[node] !== end;
+      return isUnchanged ? node : this.#balance(node);
     }
     const left = this.#left[node]!;
     const right = this.#right[node]!;

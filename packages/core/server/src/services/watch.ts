@@ -14,7 +14,6 @@
 import { bytesToLatin1, type TimerHandle, type Timers } from "@kvorum/base";
 import type { CallContext, GrpcRoutes, StreamCall } from "@kvorum/http2";
 import {
-  bigintSize,
   etcdserverpb,
   GrpcStatus,
   grpcStatusName,
@@ -298,6 +297,13 @@ class WatchStream {
       this.#member.timing.watchControl(this.nowMs - startMs);
   }
 
+  /** Like `respond`, for a response that has only the watch ID and the encoded `flag`. */
+  #confirm({ idField }: StreamWatcher, flag: Uint8Array): void {
+    const startMs = this.nowMs;
+    this.send(joinHead(this.header(this.#member.store.revision), idField, flag), NOTHING);
+    this.#member.timing.watchControl(this.nowMs - startMs);
+  }
+
   #request(bytes: Uint8Array): void {
     if (this.#isNew) this.#redirectIfIsolated(bytes);
     if (this.#isClosed) return;
@@ -455,7 +461,7 @@ class WatchStream {
       id,
       sink: state,
     });
-    this.respond({ watchId: id, created: true });
+    this.#confirm(state, CREATED);
     if (request.startRevision !== 0) this.#member.wakeCatchUp();
     if (request.progressNotify && this.#progressTimer === null) this.#armProgress();
     if (request.startRevision > revision + 1)
@@ -480,7 +486,8 @@ class WatchStream {
     if (state.watcher !== null) this.#member.store.watchHub.cancel(state.watcher);
     this.#watchers.delete(id);
     this.#account.releaseWatchers?.(1);
-    this.respond({ watchId: id, canceled: true, cancelReason });
+    if (cancelReason === "") this.#confirm(state, CANCELED);
+    else this.respond({ watchId: id, canceled: true, cancelReason });
   }
 
   /** Sends one progress response for the whole stream, but only if every watcher is synced. */
@@ -533,13 +540,13 @@ class StreamWatcher implements WatchSink {
    * The encoded watch ID (response field 2), one character per byte. Empty for ID 0. A Uint8Array
    * would take a quarter of the watcher's heap.
    */
-  readonly #idField: string;
+  readonly idField: string;
   readonly #mayFragment: boolean;
 
   constructor(stream: WatchStream, id: bigint, request: etcdserverpb.WatchCreateRequest) {
     this.#stream = stream;
     this.#id = id;
-    this.#idField = encodeIdField(id);
+    this.idField = encodeIdField(id);
     this.#mayFragment = request.fragment;
     this.wantsProgress = request.progressNotify;
   }
@@ -569,17 +576,17 @@ class StreamWatcher implements WatchSink {
       ? fragmentEvents({
           events: batch.events,
           eventsCount: batch.eventsCount,
-          overheadBytes: header.length + this.#idField.length,
+          overheadBytes: header.length + this.idField.length,
           thresholdBytes: stream.fragmentBytes,
         })
       : null;
     if (chunks === null) {
-      stream.send(joinHead(header, this.#idField, NOTHING), batch.events);
+      stream.send(joinHead(header, this.idField, NOTHING), batch.events);
       return;
     }
     const last = chunks.length - 1;
     for (let i = 0; i <= last; i++) {
-      stream.send(joinHead(header, this.#idField, i < last ? FRAGMENT : NOTHING), chunks[i]!);
+      stream.send(joinHead(header, this.idField, i < last ? FRAGMENT : NOTHING), chunks[i]!);
     }
   }
 
@@ -595,15 +602,20 @@ function cancelReasonOf(error: Pick<RequestError, "status" | "message">): string
 }
 
 const NOTHING = new Uint8Array(0);
-/** The encoded `fragment` flag (field 7) set to true. */
+/** The encoded flags `created`, `canceled` and `fragment` (fields 3, 4 and 7), set to true. */
+const CREATED = new Uint8Array([0x18, 1]);
+const CANCELED = new Uint8Array([0x20, 1]);
 const FRAGMENT = new Uint8Array([0x38, 1]);
+
+/** Reused, because passing a new array to native code moves it off the heap. */
+const idWriter = new Writer(HEAD_BYTES_MAX);
 
 function encodeIdField(id: bigint): string {
   if (id === 0n) return "";
-  const writer = new Writer(1 + bigintSize(id));
-  writer.byte(0x10);
-  writer.bigInt(id);
-  return bytesToLatin1(writer.finish());
+  idWriter.position = 0;
+  idWriter.byte(0x10);
+  idWriter.bigInt(id);
+  return bytesToLatin1(idWriter.buffer, 0, idWriter.position);
 }
 
 const scratch = new Uint8Array(HEAD_BYTES_MAX);
