@@ -12,14 +12,21 @@ describe("the value editor", { skip: skipWithoutBrowser }, () => {
     await page.getByRole("button", { name: "Edit" }).click();
     await page.locator(".editable .cm-content").press("End");
     await page.keyboard.type(" two");
+    const [sent, typed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     await page.route(
       ({ pathname }) => pathname.endsWith("/api/v1/keys"),
       async (route) => {
-        if (route.request().postData() === "one two") await page.keyboard.type(" three");
+        if (route.request().method() === "PUT") {
+          sent.resolve();
+          await typed.promise;
+        }
         await route.continue();
       },
     );
     await page.keyboard.press("Control+s");
+    await sent.promise;
+    await page.keyboard.type(" three");
+    typed.resolve();
     await page.getByText("Your later changes are not saved yet").waitFor();
     await page.keyboard.type(" four");
     await page.keyboard.press("Control+s");
