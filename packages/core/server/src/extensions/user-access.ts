@@ -18,7 +18,7 @@ export interface UserAccess {
 
 type Accounts = Pick<Auth, "revision" | "role" | "user">;
 
-export function readUserAccess(auth: Accounts, user: string): UserAccess {
+function readUserAccess(auth: Accounts, user: string): UserAccess {
   const roles = auth.user(user)?.roles ?? [];
   const { READ, WRITE } = authpb.PermissionType;
   const permissions = roles
