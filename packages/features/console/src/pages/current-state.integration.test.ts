@@ -162,6 +162,18 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     assert.equal(await queued(), 1);
   });
 
+  test("a lock is released whatever its name", async (t) => {
+    const page = await fixture.open(t, "leases?tab=locks");
+    for (const name of ["", "%FB%FF%00"]) {
+      const lease = await grant();
+      const key = `${name}/${lease.replace(/^0+/, "")}`;
+      await put(key, "", lease);
+      await page.getByRole("row", { name: lease }).getByRole("button").click();
+      await close(page, "Release lock");
+      assert.equal((await fixture.fetch("GET", `keys?key=${key}`)).status, 404);
+    }
+  });
+
   test("a lock's TTL is requested only while the lock is in the viewport", async (t) => {
     const leases: string[] = [];
     for (let i = 10; i < 40; i++) {

@@ -1,6 +1,6 @@
 /** The dialog that deletes the key of a lock's holder or waiter. */
 
-import { bytesField } from "@kvorum/key-formats/bytes";
+import { bytesField, toBase64 } from "@kvorum/key-formats/bytes";
 import { call, get } from "../../api/client.ts";
 import { isProblem } from "../../api/problem.ts";
 import type { Attempt } from "../../api/timeout.ts";
@@ -17,12 +17,10 @@ interface Eviction {
 
 /** Returns the participant's neighbors, or null if it has left the queue. */
 async function readPosition({ queue: { name }, participant }: Eviction, signal: AbortSignal) {
-  const { holder, waiters } = await get<{ holder: Participant | null; waiters: Participant[] }>(
-    "locks",
-    { name },
-    signal,
-  );
-  const rows = holder === null ? [] : [holder, ...waiters];
+  // Unlike `/locks`, the list has a queue whose name is empty, and truncates a very long queue.
+  const query = { cursor: toBase64(name), limit: 1 };
+  const { queues } = await get<{ queues: Queue[] }>("lock-queues", query, signal);
+  const rows = queues.flatMap(({ holder, waiters }) => [holder, ...waiters]);
   const index = rows.findIndex(
     ({ key, token }) => key === participant.key && token === participant.token,
   );
