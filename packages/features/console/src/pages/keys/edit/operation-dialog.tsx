@@ -84,7 +84,7 @@ export function OperationDialog(props: OperationDialogProps) {
     [],
   );
   const apply = async (attempt: Attempt) => {
-    const { operation, steps } = plan!;
+    const { operation, steps, isPartial } = plan!;
     const cluster = plainApi(attempt.signal, attempt.progress);
     [run.applying, reported.current, isStopping.current] = [plan!, operation.id, false];
     setProgress(0);
@@ -93,6 +93,7 @@ export function OperationDialog(props: OperationDialogProps) {
         setProgress(done / steps.length);
         if (isStopping.current) throw new Error("Stopped.");
       });
+      if (isPartial) throw new Error("This part is finished. Continue with the next one.");
       // Other clients may have added keys while the plan was applied.
       const options = { ...run.options, includesConflicts: false, entries: props.entries };
       const rest = await planOperation(cluster, journal, operation, options).catch((cause) => {
@@ -106,8 +107,10 @@ export function OperationDialog(props: OperationDialogProps) {
       }
       props.onFinished?.();
     } catch (error) {
-      // The user has agreed to include only the conflicts that were shown.
-      if (run.options.includesConflicts) setOptions({ ...run.options, includesConflicts: false });
+      // New options discard the plan, which is obsolete once a part of it is applied. The user has
+      // also agreed to include only the conflicts that were shown.
+      if (run.options.includesConflicts || latest(journal, operation).keys > operation.keys)
+        setOptions({ ...run.options, includesConflicts: false });
       setProgress(null);
       throw error;
     } finally {

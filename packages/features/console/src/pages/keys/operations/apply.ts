@@ -7,7 +7,7 @@ import { inBatches } from "../data/batches.ts";
 import type { Cluster } from "./cluster.ts";
 import { type Applied, confirm, digestOf } from "./history.ts";
 import { type Journal, newId, type Operation, type Unconfirmed, update } from "./journal.ts";
-import type { Plan } from "./plan.ts";
+import { countsOf, type Plan } from "./plan.ts";
 import type { PlannedChange, Step } from "./steps.ts";
 
 /** @param send - resolves with null if the request had no effect. */
@@ -58,9 +58,10 @@ const bytesOf = (step: Step): number =>
 export async function applyPlan(
   cluster: Cluster,
   journal: Journal,
-  { operation, revision: after, steps, skipped }: Plan,
+  plan: Plan,
   beforeWrite: (done: number) => void,
 ): Promise<void> {
+  const { operation, revision: after, steps } = plan;
   const outcome = new Outcome<string>();
   const done = () => outcome.written + outcome.alreadyWritten;
   const store: Store<string, PlannedChange> = {
@@ -71,7 +72,7 @@ export async function applyPlan(
       const { key, modRevision } = writes[0]!;
       const digest = digestOf(writes.map(({ key, value, lease }) => [key, value, lease]));
       const transaction = { key, modRevision, digest, keys: batch.length };
-      const request = { after, transaction, remaining: steps.length - done(), skipped };
+      const request = { after, transaction, ...countsOf(plan, done()) };
       const applied = await recorded(cluster, journal, operation, request, async () => {
         const revision = await cluster.write(writes);
         return revision === null ? null : { revision, keys: batch.length, writes: writes.length };

@@ -33,9 +33,10 @@ const VERBS = {
 } as const;
 
 /** Returns, for example, "Renamed 128 of 199 keys, and skipped 1". */
-export function resultOf({ intent, keys, remaining, skipped, unconfirmed }: Operation): string {
+export function resultOf(operation: Operation): string {
+  const { intent, keys, remaining, skipped, unconfirmed, isPartial } = operation;
   if (keys === 0 && unconfirmed.length > 0) return "No change is confirmed yet";
-  const total = formatCount(keys + remaining, "key");
+  const total = `${isPartial ? "at least " : ""}${formatCount(keys + remaining, "key")}`;
   const count = remaining > 0 ? `${formatNumber(keys)} of ${total}` : total;
   const rest = skipped > 0 ? `, and skipped ${formatNumber(skipped)}` : "";
   const doubt = remaining > 0 && unconfirmed.length > 0 ? ". A request is still unconfirmed" : "";

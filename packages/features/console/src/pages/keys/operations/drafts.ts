@@ -145,7 +145,7 @@ export async function draftUndelete(
   for (let cursor: string | null | undefined; cursor !== null;) {
     if (steps.length >= BULK_KEYS || bytes >= BULK_BYTES) {
       const note = `These are the first ${formatCount(steps.length, "key")}. Continue afterwards for the others.`;
-      return { steps, expired, notes: [note] };
+      return { steps, expired, isPartial: true, notes: [note] };
     }
     const page = await cluster.deleted(prefix, deletedAt, cursor);
     const hasExpired = await expiryOf(

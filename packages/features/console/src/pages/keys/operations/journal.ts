@@ -79,6 +79,8 @@ export interface Operation extends Writes {
   readonly keys: number;
   /** The number of keys that its latest plan has yet to change. */
   readonly remaining: number;
+  /** Whether more keys follow those of its latest plan. `remaining` counts them as one. */
+  readonly isPartial?: boolean;
   /** The number of keys that its latest plan skips. */
   readonly skipped: number;
   readonly unconfirmed: readonly Unconfirmed[];

@@ -61,12 +61,18 @@ describe("operations on many keys", { skip: skipWithoutBrowser }, () => {
     await submit(page, "Rename");
     await shows(page, "Renamed 200 keys");
     await button(page, "Undo").click();
+    const mayPlan = Promise.withResolvers<void>();
     await intercept(page, 2, async (route) => {
       await fixture.put({ "services/k170": "theirs" });
+      await page.route("**/timeline?*", (read) => mayPlan.promise.then(() => read.fallback()));
       await route.fallback();
     });
     await press(page, "Undo");
     await shows(page, "another client has changed services/k170");
+    // The plan that was partly applied is not offered again.
+    assert.equal(await page.getByText("200 to create").count(), 0);
+    assert.ok(await button(page, "Continue").isDisabled());
+    mayPlan.resolve();
     await shows(page, "Reverted 64 of 199 keys, and skipped 1");
     await assertAccessible(page);
     await submit(page, "Continue");

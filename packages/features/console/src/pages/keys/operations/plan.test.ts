@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { BULK_BYTES } from "@kvorum/key-formats/limits";
 import { networkProblem, Problem } from "../../../api/problem.ts";
 import { ModelCluster, memoryJournal } from "../../../testing/model-cluster.ts";
 import { applyPlan, deleteAll } from "./apply.ts";
@@ -270,4 +271,15 @@ test("an undo skips a whole rename if the key that it overwrote had a lease that
   model.set({ "b/2": "newer" });
   const { steps, skipped } = await plan(undoing, { includesConflicts: true });
   assert.deepEqual([steps, skipped], [[], 2]);
+});
+
+test("a deletion that is restored in parts is unfinished until its last part", async () => {
+  const large = "x".repeat(BULK_BYTES / 2);
+  const { model, journal, start, apply, undo } = setUp({ ...FOUR, "a/1": large, "a/2": large });
+  const deleting = start({ kind: "delete", source: "a/", isPrefix: true });
+  await deleteAll(model, journal, deleting);
+  const undoing = undo(latest(journal, deleting));
+  assert.equal(resultOf(await apply(undoing)), "Restored 3 of at least 4 keys");
+  assert.equal(resultOf(await apply(undoing)), "Restored 4 keys");
+  assert.deepEqual(Object.keys(model.values()).sort(), Object.keys(FOUR));
 });

@@ -106,7 +106,7 @@ export async function planOperation(
   // A delayed transaction that was applied during these reads would look like another client's.
   if ((await settle(cluster, journal, operation)).writes !== operation.writes)
     return await planOperation(cluster, journal, operation, options);
-  const { expired = [], notes = [] } = draft;
+  const { expired = [], notes = [], isPartial = false } = draft;
   const [conflicts, kept] = [[...(draft.conflicts ?? [])], [...(draft.kept ?? [])]];
   const due: Step[] = [];
   for (const step of draft.steps) {
@@ -119,7 +119,12 @@ export async function planOperation(
   }
   const steps = options.includesConflicts ? [...due, ...conflicts] : due;
   const skipped = due.length + conflicts.length - steps.length + kept.length + expired.length;
-  if (find(journal, operation.id))
-    update(journal, operation, () => ({ remaining: steps.length, skipped }));
-  return { operation, revision, steps, conflicts, kept, expired, notes, skipped };
+  const plan = { operation, revision, steps, conflicts, kept, expired, notes, skipped, isPartial };
+  if (find(journal, operation.id)) update(journal, operation, () => countsOf(plan, 0));
+  return plan;
+}
+
+/** Returns the counts for the operation's record, once `done` steps of the plan are applied. */
+export function countsOf({ steps, skipped, isPartial }: Plan, done: number) {
+  return { remaining: steps.length - done + Number(isPartial), skipped, isPartial };
 }

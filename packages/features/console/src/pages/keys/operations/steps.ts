@@ -60,6 +60,8 @@ export interface Draft {
   readonly kept?: readonly string[];
   /** Keys that are skipped, because a lock or a registration would become permanent without its lease. */
   readonly expired?: readonly string[];
+  /** Whether the steps are only the first part of a change that is too large for one plan. */
+  readonly isPartial?: boolean;
   /** Warnings for the preview. */
   readonly notes?: readonly string[];
 }
