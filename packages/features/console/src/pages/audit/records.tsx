@@ -132,7 +132,14 @@ export const columnsFor = (sought: Sought): readonly Column<AuditRecord>[] => [
     ),
   },
   { header: "User", cell: (record) => <Sender record={record} /> },
-  { header: "Method", cell: ({ method }) => <SafeText text={method} maxLength={120} /> },
+  {
+    header: "Method",
+    cell: ({ method }) => (
+      <span class="audit-method">
+        <SafeText text={method} maxLength={120} />
+      </span>
+    ),
+  },
   {
     header: "Subject",
     cell: (record) => (
