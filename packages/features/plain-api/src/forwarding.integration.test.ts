@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { freePorts, until } from "@kvorum/base/testing";
+import { RequestError } from "@kvorum/proto";
 import type { Extension } from "@kvorum/server-core/extension";
 import {
   basic,
@@ -66,6 +67,36 @@ test("a forwarded call verifies the member before it sends the caller's token", 
     target.tokens.map((token) => token !== ""),
     [false, true],
   );
+});
+
+test("a member that wants a login only for the call itself does not sign the caller out", async (t) => {
+  const strict: Extension = {
+    name: "strict",
+    flags: {},
+    isEnabled: () => true,
+    load: async () => ({
+      start: (host) =>
+        host.intercept((request) => {
+          const { status, message } = new RequestError("UserEmpty");
+          if (request.method.endsWith("/Alarm")) request.reject(status, message);
+          return undefined;
+        }),
+    }),
+  };
+  const flags = await clusterFlags(2);
+  const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+  const urls = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`];
+  const [{ api, etcd }] = await Promise.all([
+    startWithApi(t, { flags: flags[0]! }),
+    startTestMember(t, { extensions: [strict], flags: [...flags[1]!, ...urls] }),
+  ]);
+  const findTarget = async () =>
+    (await etcd.raw.cluster.memberList({})).members.find(({ name }) => name === "m1");
+  await until(async () => (await findTarget())?.clientURLs.length === 1);
+  const { ID } = (await findTarget())!;
+  const { json } = await api.send(`POST /rpc/maintenance/alarm?member=${ID.toString(16)}`);
+  assert.equal(json.code, "MemberUnreachable");
+  assert.match(json.detail, /user name is empty .+ sign in with a password, or run etcdctl/);
 });
 
 async function startSecured(t: TestContext, flags: string[] = []) {

@@ -32,6 +32,12 @@ const LOGIN_REQUIRED: ReadonlySet<number> = new Set([
   errorTable.PermissionDenied.status,
 ]);
 
+/** The errors of a member that takes this member's certificate for the caller's. */
+const CERTIFICATE_REJECTED = new Set(["UserEmpty", "UserNotFound", "PermissionDenied"]);
+
+const loginAdvice = (url: string, metadata: CallMetadata): string =>
+  ` (${metadata.length === 0 ? "a certificate cannot be forwarded to this member; sign in with a password" : "sign in again"}, or run etcdctl --endpoints=${url})`;
+
 /** A connection to one of a member's client URLs. */
 interface Remote {
   readonly member: pb.Member;
@@ -53,13 +59,16 @@ export async function callMember<Response>(
   member: pb.Member,
   method: Method<object, Response>,
 ): Promise<Response> {
-  const { channel, metadata } = await connect(calls, member);
+  const { channel, metadata, url } = await connect(calls, member);
   try {
     const options = { metadata, timeoutMs: FORWARDED_CALL_TIMEOUT_MS, signal: calls.signal };
     return method.decode(await channel.unary(method.path, method.encode({}), options));
   } catch (error) {
     if (!(error instanceof CallFailure)) throw error;
     const problem = problemOfCall(error.status, error.message, method.kind);
+    // Go etcd can accept the status call without a login. A 401 would ask a valid caller to sign in.
+    if (metadata.length === 0 && CERTIFICATE_REJECTED.has(problem.code))
+      throw new Problem("MemberUnreachable", `${url}: ${error.message}${loginAdvice(url, [])}`);
     if (problem.code !== "Unavailable" || method.kind === "read" || !error.isSent) throw problem;
     throw new Problem("Unavailable", error.message, { outcome: "may have happened" });
   } finally {
@@ -80,13 +89,11 @@ async function connect(calls: Calls, member: pb.Member) {
       channel = await grpcConnector({ tls, dialTimeoutMs: REMOTE_STATUS_TIMEOUT_MS })(endpoint);
       const remote = { member, url, tls, channel };
       if (metadata.length > 0) await verifyWithoutToken(calls, remote);
-      return { channel, metadata, status: await verifiedStatus(calls, remote, metadata) };
+      return { channel, metadata, url, status: await verifiedStatus(calls, remote, metadata) };
     } catch (error) {
       const isDenied = error instanceof CallFailure && error.status === GrpcStatus.PermissionDenied;
       const needsLogin = error instanceof CallFailure && LOGIN_REQUIRED.has(error.status);
-      const advice = needsLogin
-        ? ` (${metadata.length === 0 ? "a certificate cannot be forwarded to this member; sign in with a password" : "sign in again"}, or run etcdctl --endpoints=${url})`
-        : "";
+      const advice = needsLogin ? loginAdvice(url, metadata) : "";
       failures.push(
         `${url}: ${isDenied ? "permission denied" : (error as Error).message}${advice}`,
       );
