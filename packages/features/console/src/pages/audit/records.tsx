@@ -110,7 +110,7 @@ function Sender({ record }: { record: AuditRecord }) {
       ) : (
         <SafeText text={user} maxLength={60} />
       )}
-      <div class="muted small">{[api, remote].filter(Boolean).join(" from ")}</div>
+      <div class="audit-sender muted small">{[api, remote].filter(Boolean).join(" from ")}</div>
     </>
   );
 }
@@ -126,8 +126,8 @@ export const columnsFor = (sought: Sought): readonly Column<AuditRecord>[] => [
   {
     header: "Time (UTC)",
     cell: ({ ts }) => (
-      <time class="nowrap" dateTime={ts}>
-        {ts.slice(0, 19).replace("T", " ")}
+      <time dateTime={ts}>
+        <span class="nowrap">{ts.slice(0, 10)}</span> <span class="nowrap">{ts.slice(11, 19)}</span>
       </time>
     ),
   },
