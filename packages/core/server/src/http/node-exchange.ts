@@ -253,7 +253,8 @@ const MAX_JOINED_BODY_BYTES = 12 * 1024;
  */
 function encoded(data: string | Uint8Array): string | Uint8Array {
   if (typeof data !== "string") return data;
-  const isShortAscii = data.length <= MAX_JOINED_BODY_BYTES && Buffer.byteLength(data) === data.length;
+  const isShortAscii =
+    data.length <= MAX_JOINED_BODY_BYTES && Buffer.byteLength(data) === data.length;
   return isShortAscii ? data : Buffer.from(data, "utf8");
 }
 
