@@ -5,10 +5,12 @@ import { type TestContext, test } from "node:test";
 import { freePorts, until } from "@kvorum/base/testing";
 import { RequestError } from "@kvorum/proto";
 import type { Extension } from "@kvorum/server-core/extension";
+import { kvorumServer, MemberProcess } from "@kvorum/testkit";
 import {
   basic,
   clusterFlags,
   enableAuth,
+  PlainClient,
   startTestMember,
   startWithApi,
 } from "@kvorum/testkit/features";
@@ -156,3 +158,20 @@ for (const flags of [[], ["--auth-token-sharing"]]) {
     });
   });
 }
+
+test("a token stays revoked after a crash", async (t) => {
+  const flags = ["--bcrypt-cost=4", "--backend-batch-interval=1h"];
+  const member = await MemberProcess.start({ command: kvorumServer()!, flags });
+  t.after(() => member.dispose());
+  const api = new PlainClient(member.clientUrl);
+  await api.send("POST /rpc/auth/user/add", { body: { name: "root", password: "pw" } });
+  await api.send("POST /rpc/auth/user/grant", { body: { user: "root", role: "root" } });
+  await api.send("POST /rpc/auth/enable", { body: {} });
+  const { token } = (await api.send("POST /login", { body: { user: "root", password: "pw" } }))
+    .json;
+  const headers = { authorization: `Bearer ${token}` };
+  assert.deepEqual((await api.send("POST /logout", { headers })).json, { stillValidOn: [] });
+  await member.kill();
+  await member.start();
+  assert.equal((await api.send("GET /me", { headers })).status, 401);
+});

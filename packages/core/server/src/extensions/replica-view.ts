@@ -366,7 +366,9 @@ export class ReplicaView {
     // The login may not have been applied yet.
     const error = callers.isTokenPending(context) ? await this.readIndex() : null;
     store.auth.tokens.drop(withoutBearer(token));
-    return error;
+    // After a crash, the member would replay a login that is not in the backend yet.
+    const failure = await new Promise((resolve) => this.#member.disk.backend.flush(resolve));
+    return failure === null ? error : new RequestError("Stopped");
   }
 
   /** Resolves with the caller's roles and permissions, or with null while auth is off. */
