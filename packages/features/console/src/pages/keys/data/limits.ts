@@ -1,4 +1,4 @@
-/** Limits of the Keys page. docs/reference/console.md lists the limits that users may run into. */
+/** Limits of the Keys page. docs/operate/console.md lists the limits that users may run into. */
 
 /** How often the page checks whether the store has changed. */
 export const POLL_INTERVAL_MS = 3000;
