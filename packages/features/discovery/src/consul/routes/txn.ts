@@ -2,8 +2,8 @@
 
 import { ofKey, ofPrefix } from "@kvorum/feature-kit";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { parse } from "lossless-json";
 import { httpError } from "../errors.ts";
-import { parseExactJson } from "../http/exact-json.ts";
 import type { ConsulRequest, Reply, Route } from "../http/route.ts";
 import { entryJson, type KvEntry, storedKey } from "../kv/entry.ts";
 import { type KvOperation, READ_VERBS, WRITE_VERBS } from "../kv/plan.ts";
@@ -57,7 +57,9 @@ function* resultsJson(results: readonly KvEntry[]): Generator<void, string> {
 function parseOperations(body: Buffer, maxOperations: number): KvOperation[] {
   let items: unknown;
   try {
-    items = parseExactJson(body.toString());
+    items = parse(body.toString(), null, (text) =>
+      /^\d{1,20}$/.test(text) ? BigInt(text) : Number(text),
+    );
   } catch (error) {
     throw httpError(400, `Failed to parse body: ${(error as Error).message}`);
   }
