@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "@kvorum/base/testing";
+import { lease } from "@kvorum/client";
 import { clusterFlags, startTestMember } from "@kvorum/testkit/features";
 import { startWithConsul } from "./testing/consul-member.ts";
 
@@ -98,6 +99,24 @@ test("a lock has one holder across members, and survives the loss of the member 
   assert.equal(await acquire(second, "lock", waiter), false);
   await second.ok(`PUT session/destroy/${holder}`);
   assert.equal(await acquire(second, "lock", waiter), true);
+});
+
+test("a member releases the lock of a destroyed session only once", async (t) => {
+  const member = await startWithConsul(t);
+  const countLeases = async () => (await member.etcd.client.unary(lease.leases, {})).leases.length;
+  const destroy = async (key: string): Promise<void> => {
+    const session = await create(member, { TTL: "1h", LockDelay: "60s" });
+    await acquire(member, key, session);
+    await member.ok(`PUT session/destroy/${session}`);
+  };
+  const before = await countLeases();
+  await Promise.all(
+    Array.from({ length: 16 }, async (_, client) => {
+      for (let at = 0; at < 5; at++) await destroy(`${client}/${at}`);
+    }),
+  );
+  // Each attempt to release a lock grants a lease for its delay.
+  assert.equal((await countLeases()) - before, 16 * 5);
 });
 
 test("concurrent plain writes of one key all succeed, and never drop a lock", async (t) => {

@@ -36,6 +36,8 @@ export class SessionReaper {
   readonly #due = new Set<string>();
   /** The sessions that depend on the catalog, once the view is at least as new as they are. */
   readonly #watched = new WeakSet<StoredSession>();
+  /** The deletions that clients are waiting for, by session ID. */
+  readonly #requested = new Map<string, Promise<void>>();
   #needsScan = false;
   #wake = (): void => {};
 
@@ -86,7 +88,13 @@ export class SessionReaper {
    * @param sender - the client that requested the deletion. The later steps are cleanup.
    * @throws Problem
    */
-  async destroy(id: string, sender?: Caller["sender"]): Promise<void> {
+  async destroy(id: string, sender: Caller["sender"]): Promise<void> {
+    const done = this.#destroy(id, sender);
+    this.#requested.set(id, done);
+    await done.finally(() => this.#requested.delete(id));
+  }
+
+  async #destroy(id: string, sender?: Caller["sender"]): Promise<void> {
     const key = sessionKey(id);
     const stored = new Snapshot(this.#calls).read(key);
     if (stored !== null)
@@ -133,8 +141,10 @@ export class SessionReaper {
     const outcomes = await Promise.allSettled(
       batch.map(async (id) => {
         this.#due.delete(id);
+        // Racing a request would propose each release twice. The request reports its own failure.
+        await Promise.allSettled([this.#requested.get(id)]);
         // A session that fails goes to the end of the queue, so that it cannot block the others.
-        await this.destroy(id).catch((error: unknown) => {
+        await this.#destroy(id).catch((error: unknown) => {
           this.#due.add(id);
           throw error;
         });
