@@ -21,10 +21,11 @@ export class Wakeup {
   async wait(signal: AbortSignal, timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {
     if (!this.#isPending && !signal.aborted) {
       const woken = new AbortController();
-      this.#resolve = () => woken.abort();
+      // The default reason is a DOMException, which captures a stack trace.
+      this.#resolve = () => woken.abort(null);
       onAbortUntil(signal, woken.signal, this.#resolve);
       await pause(timeoutMs, woken.signal, this.#timers);
-      woken.abort();
+      woken.abort(null);
     }
     this.#isPending = false;
   }
