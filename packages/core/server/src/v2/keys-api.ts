@@ -8,6 +8,7 @@ import { bytesToLatin1, type Scheduler, type Timers, WorkQueue } from "@kvorum/b
 import { RequestError } from "@kvorum/proto";
 import {
   type ByteText,
+  decodeByteText,
   eventJson,
   KeyspaceError,
   type KeyspaceEvent,
@@ -229,7 +230,7 @@ export class KeysApi {
   #deliveredTexts(event: KeyspaceEvent): readonly string[] | Generator<void, readonly string[]> {
     if (this.#delivered?.event === event) return this.#delivered.texts;
     const texts: string[] = [];
-    const write = (text: string): void => void texts.push(text);
+    const write = (text: string): void => void texts.push(decodeByteText(text));
     const long = longEventJson(event, { root: USER_ROOT, now: this.#now(), write });
     if (long !== null) return this.#renderLong(event, long, texts);
     texts.push(this.#json(event));

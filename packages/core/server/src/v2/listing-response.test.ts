@@ -29,8 +29,8 @@ class SlowExchange {
   begin(status: number): void {
     this.status = status;
   }
-  write(text: string): boolean {
-    this.written.push(text);
+  write(data: string | Uint8Array): boolean {
+    this.written.push(typeof data === "string" ? data : Buffer.from(data).toString());
     return false;
   }
   respond(status: number, body: string): void {
@@ -80,7 +80,7 @@ function respond(
 }
 
 function* twoPieces(write: (chunk: string) => void): Generator<void, void> {
-  write('{"é":');
+  write('{"\xc3\xa9":');
   yield;
   write("1}");
 }

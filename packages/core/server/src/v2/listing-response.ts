@@ -18,8 +18,8 @@ export interface ListingResponseOptions {
   /** The HTTP status. Defaults to 200. */
   readonly status?: number;
   /**
-   * Returns a generator that renders the response and passes each chunk to `write`. Returns null if
-   * the response is too short to need incremental rendering.
+   * Returns a generator that renders the response and passes each chunk to `write`, as a byte string.
+   * Returns null if the response is too short to need incremental rendering.
    */
   readonly render: (write: (chunk: string) => void) => Generator<void, void> | null;
   /** Returns the response headers. Called once, at the moment the listing's state is captured. */
@@ -43,7 +43,7 @@ export function respondWithListing(
   let sizeBytes = 0;
   const write = (chunk: string): void => {
     chunks.push(chunk);
-    sizeBytes += Buffer.byteLength(chunk);
+    sizeBytes += chunk.length;
   };
   const rendering = options.render((chunk) => {
     if (options.admits?.(chunk.length) === false) throw new RequestError("MemoryExhausted");
@@ -81,7 +81,7 @@ function send(
   chunks.reverse();
   const sendMore = (): void => {
     for (let chunk = chunks.pop(); chunk !== undefined; chunk = chunks.pop()) {
-      const hasCapacity = exchange.write(chunk);
+      const hasCapacity = exchange.write(Buffer.from(chunk, "latin1"));
       if (!hasCapacity) stall.watch();
       if (!hasCapacity && chunks.length > 0) return;
     }

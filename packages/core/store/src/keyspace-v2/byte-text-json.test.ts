@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToText, jsonString, latin1ToBytes, SeededRandom } from "@kvorum/base";
 import { testSeed } from "@kvorum/base/testing";
-import { byteTextChunks, byteTextJson } from "./byte-text-json.ts";
+import { byteTextChunks, byteTextJson, decodeByteText } from "./byte-text-json.ts";
 import { eventJson, longEventJson } from "./keyspace-json.ts";
 
 const SEED = testSeed(1);
@@ -36,7 +36,7 @@ test(`byteTextJson() encodes strings, invalid bytes and escapes as Go does (SEED
   chunks.push("\u2027", "\ufeff", "\ufffd", "😀", "\u0800");
   const bytes = chunks.map((chunk) => Buffer.from(chunk).toString("latin1"));
   for (let run = 0; run < 2000; run++) {
-    let text = "";
+    let text = "a".repeat((run % 2) * 100);
     for (let i = random.below(8); i >= 0; i--) {
       const isByte = random.below(3) === 0;
       text += isByte ? String.fromCharCode(random.below(256)) : bytes[random.below(bytes.length)]!;
@@ -53,14 +53,17 @@ test(`long strings are chunked correctly, whichever character is at a chunk boun
     const text = `${"a".repeat(random.below(4))}${char.repeat(20_000)}`;
     const chunks = [...byteTextChunks(text)];
     assert.ok(chunks.length > 2);
-    assert.ok(chunks.join("") === slowJson(text), `${run}: ${JSON.stringify(char)}`);
+    assert.ok(
+      chunks.map(decodeByteText).join("") === slowJson(text),
+      `${run}: ${JSON.stringify(char)}`,
+    );
   }
   assert.equal([...byteTextChunks("")].join(""), '""');
 });
 
 test("an event with long values encodes the same in chunks", () => {
   const view = (value: string) => ({
-    path: '/1/"value":""',
+    path: '/1/"value":""\xc3\xa9',
     value,
     isDirectory: false,
     expiration: 5n,
@@ -69,12 +72,12 @@ test("an event with long values encodes the same in chunks", () => {
     modifiedIndex: 2,
   });
   const options = { root: "/1", now: 0n };
-  const long = '"value":""<'.repeat(40_000);
+  const long = '"value":""<\xc3\xa9\xff'.repeat(40_000);
   for (const previous of [null, view(""), view(long)]) {
     const event = { action: "set", node: view(long), previous, isRefresh: false } as const;
     let text = "";
     const write = (chunk: string): void => {
-      text += chunk;
+      text += decodeByteText(chunk);
     };
     const steps = longEventJson(event, { ...options, write })!;
     assert.ok([...steps].length > 10);

@@ -1,21 +1,23 @@
 /**
  * Encodes byte strings as JSON strings, with output that is byte-identical to Go's. Each invalid
  * UTF-8 byte becomes an escaped U+FFFD, and HTML characters are escaped. A value may contain a
- * megabyte of bytes that need escaping, so encoding makes only a single pass.
+ * megabyte of bytes that need escaping, so encoding makes only a single pass. The JSON is itself a
+ * byte string, which a long response sends without decoding it.
  */
 
-import { bytesToUtf8, latin1ToBytes, latin1ToPooledBytes, sequenceLength } from "@kvorum/base";
+import { latin1ToBytes, latin1ToPooledBytes, sequenceLength } from "@kvorum/base";
 import type { ByteText } from "./tree-node.ts";
 
 /** Matches any byte that is not written literally. */
 const ESCAPED = /[^ !#-%'-;=?-[\]-\x7f]/;
-/** Matches the bytes that Go does not encode as `JSON.stringify` does. */
-const GO_SPECIFIC = /[<>&\x80-\xff]/;
+/** Up to this length, one regular expression is faster than several native searches. */
+const SHORT_TEXT_BYTES = 64;
+/** `JSON.stringify` does not escape HTML characters, and is slow on text with many escapes. */
+const NOT_STRINGIFIED = ['"', "\n", "<", ">", "&"];
 /** The longest escape of one byte. */
 const ESCAPE_BYTES = 6;
 /** Input bytes per chunk. */
 const CHUNK_BYTES = 16 * 1024;
-const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const REPLACEMENT = 0xfffd;
 const HEX = latin1ToBytes("0123456789abcdef");
@@ -35,53 +37,70 @@ const forms = Uint8Array.from({ length: 0x80 }, (_, code) => {
 });
 
 export function byteTextJson(text: ByteText): string {
-  if (!ESCAPED.test(text)) return `"${text}"`;
-  if (!GO_SPECIFIC.test(text)) return JSON.stringify(text);
+  return decodeByteText(quoteByteText(text));
+}
+
+/** Decodes a byte string as UTF-8. */
+export function decodeByteText(text: ByteText): string {
+  return isAscii(text) ? text : Buffer.from(text, "latin1").toString();
+}
+
+function isAscii(text: ByteText): boolean {
+  return Buffer.byteLength(text) === text.length;
+}
+
+/** Like `byteTextJson`, but returns the UTF-8 bytes of the JSON. */
+export function quoteByteText(text: ByteText): ByteText {
+  if (text.length <= SHORT_TEXT_BYTES && !ESCAPED.test(text)) return `"${text}"`;
+  if (!NOT_STRINGIFIED.some((char) => text.includes(char)) && isAscii(text))
+    return JSON.stringify(text);
   let json = "";
   for (const chunk of byteTextChunks(text)) json += chunk;
   return json;
 }
 
-/** Holds one chunk until it has been decoded, so all generators can share it. */
-let scratch: Uint8Array | null = null;
+/** Chunked version of `quoteByteText`. Each chunk takes less than a millisecond. */
+export function* byteTextChunks(text: ByteText): Generator<ByteText, void> {
+  const input = { bytes: latin1ToPooledBytes(text), offset: 0 };
+  yield '"';
+  while (input.offset < text.length) yield escapeChunk(input);
+  yield '"';
+}
 
-/** Chunked version of `byteTextJson`. Each chunk takes less than a millisecond. */
-export function* byteTextChunks(text: ByteText): Generator<string, void> {
-  const bytes = latin1ToPooledBytes(text);
-  const output = (scratch ??= new Uint8Array(ESCAPE_BYTES * CHUNK_BYTES + 1));
-  // Start every chunk with a quote, so that the decoder does not strip a leading U+FEFF as a byte
-  // order mark.
-  output[0] = QUOTE;
-  for (let i = 0; i < bytes.length;) {
-    const isFirst = i === 0;
-    const end = Math.min(i + CHUNK_BYTES, bytes.length);
-    let length = 1;
-    while (i < end) {
-      const byte = bytes[i]!;
-      if (byte < 0x80) {
-        const form = forms[byte]!;
-        if (form === AS_IT_IS) output[length++] = byte;
-        else if (form === BY_NUMBER) length = writeNumber(output, length, byte);
-        else {
-          output[length++] = BACKSLASH;
-          output[length++] = form;
-        }
-        i++;
-        continue;
+/** Holds one chunk until it has been copied. */
+let scratch: Buffer | null = null;
+
+/** Escapes the next chunk of `input`, and advances its offset. */
+function escapeChunk(input: { readonly bytes: Uint8Array; offset: number }): ByteText {
+  const { bytes } = input;
+  const output = (scratch ??= Buffer.alloc(ESCAPE_BYTES * CHUNK_BYTES));
+  const end = Math.min(input.offset + CHUNK_BYTES, bytes.length);
+  let length = 0;
+  let i = input.offset;
+  while (i < end) {
+    const byte = bytes[i]!;
+    if (byte < 0x80) {
+      const form = forms[byte]!;
+      if (form === AS_IT_IS) output[length++] = byte;
+      else if (form === BY_NUMBER) length = writeNumber(output, length, byte);
+      else {
+        output[length++] = BACKSLASH;
+        output[length++] = form;
       }
-      const size = sequenceLength(bytes, i);
-      if (size === 0) {
-        length = writeNumber(output, length, REPLACEMENT);
-        i++;
-      } else if (isLineSeparator(bytes, i)) {
-        length = writeNumber(output, length, 0x2000 | (bytes[i + 2]! & 0x3f));
-        i += size;
-      } else for (const next = i + size; i < next; i++) output[length++] = bytes[i]!;
+      i++;
+      continue;
     }
-    const chunk = bytesToUtf8(output.subarray(0, length));
-    yield isFirst ? chunk : chunk.slice(1);
+    const size = sequenceLength(bytes, i);
+    if (size === 0) {
+      length = writeNumber(output, length, REPLACEMENT);
+      i++;
+    } else if (isLineSeparator(bytes, i)) {
+      length = writeNumber(output, length, 0x2000 | (bytes[i + 2]! & 0x3f));
+      i += size;
+    } else for (const next = i + size; i < next; i++) output[length++] = bytes[i]!;
   }
-  yield bytes.length === 0 ? '""' : '"';
+  input.offset = i;
+  return output.toString("latin1", 0, length);
 }
 
 /** Writes a `\u` escape with four hex digits. Returns the next output offset. */

@@ -3,7 +3,7 @@
  * members' snapshots. docs/spec/v2-api.md 3.
  */
 
-import { byteTextChunks, byteTextJson } from "./byte-text-json.ts";
+import { byteTextChunks, decodeByteText, quoteByteText } from "./byte-text-json.ts";
 import { formatInstant } from "./instant-text.ts";
 import type { KeyspaceEvent, NodeView } from "./keyspace-event.ts";
 import { SHORT_LISTING_CHARS } from "./limits.ts";
@@ -19,18 +19,22 @@ export interface JsonOptions {
 const NANOS_PER_SECOND = 1_000_000_000n;
 
 export function eventJson(event: KeyspaceEvent, options: JsonOptions): string {
+  return decodeByteText(eventBytes(event, options));
+}
+
+function eventBytes(event: KeyspaceEvent, options: JsonOptions): ByteText {
   const previous =
     event.previous === null ? "" : `,"prevNode":${nodeJson(event.previous, options)}`;
   return `{"action":"${event.action}","node":${nodeJson(event.node, options)}${previous}}`;
 }
 
 /**
- * Chunked version of `eventJson`. Returns null if the values are short enough to encode without
- * yielding.
+ * Chunked version of `eventJson`, which writes UTF-8 bytes and splits no character. Returns null if
+ * the values are short enough to encode without yielding.
  */
 export function longEventJson(
   event: KeyspaceEvent,
-  options: JsonOptions & { readonly write: (chunk: string) => void },
+  options: JsonOptions & { readonly write: (chunk: ByteText) => void },
 ): Generator<void, void> | null {
   const charsCount = (event.node.value?.length ?? 0) + (event.previous?.value?.length ?? 0);
   return charsCount > SHORT_LISTING_CHARS ? renderEvent(event, options) : null;
@@ -38,14 +42,14 @@ export function longEventJson(
 
 function* renderEvent(
   event: KeyspaceEvent,
-  { write, ...options }: JsonOptions & { readonly write: (chunk: string) => void },
+  { write, ...options }: JsonOptions & { readonly write: (chunk: ByteText) => void },
 ): Generator<void, void> {
   const values = [event.node, event.previous].flatMap((view) => view?.value ?? []);
   const [node, previous] = [event.node, event.previous].map(
     (view) => view && { ...view, value: view.value && "" },
   );
   // Quotes inside strings are escaped, so only value fields can match NO_VALUE.
-  const gaps = eventJson({ ...event, node: node!, previous: previous! }, options).split(NO_VALUE);
+  const gaps = eventBytes({ ...event, node: node!, previous: previous! }, options).split(NO_VALUE);
   write(gaps[0]!);
   for (const [i, value] of values.entries()) {
     write('"value":');
@@ -59,7 +63,7 @@ function* renderEvent(
 
 const NO_VALUE = '"value":""';
 
-export function nodeJson(node: NodeView, options: JsonOptions): string {
+export function nodeJson(node: NodeView, options: JsonOptions): ByteText {
   const { nodes } = node;
   if (nodes !== null && nodes.length > 0) {
     const { start, end } = directoryJson(node, options);
@@ -72,7 +76,7 @@ export function nodeJson(node: NodeView, options: JsonOptions): string {
 export function directoryJson(
   node: NodeView,
   options: JsonOptions,
-): { readonly start: string; readonly end: string } {
+): { readonly start: ByteText; readonly end: ByteText } {
   return {
     start: `{${joinFields(ownFields(node, options), '"nodes":[')}`,
     end: `${joinFields("]", indexFields(node))}}`,
@@ -86,8 +90,8 @@ function joinFields(first: string, second: string): string {
 
 function ownFields(node: NodeView, options: JsonOptions): string {
   const key = node.path.slice(options.root.length);
-  let fields = key === "" ? "" : `"key":${byteTextJson(key)}`;
-  if (node.value !== null) fields = joinFields(fields, `"value":${byteTextJson(node.value)}`);
+  let fields = key === "" ? "" : `"key":${quoteByteText(key)}`;
+  if (node.value !== null) fields = joinFields(fields, `"value":${quoteByteText(node.value)}`);
   if (node.isDirectory) fields = joinFields(fields, '"dir":true');
   if (node.expiration === null) return fields;
   fields = joinFields(fields, `"expiration":"${formatInstant(node.expiration)}"`);

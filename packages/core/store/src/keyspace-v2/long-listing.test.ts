@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { testSeed } from "@kvorum/base/testing";
 import { MemoryBackend } from "../testing/memory-backend.ts";
+import { decodeByteText } from "./byte-text-json.ts";
 import { Keyspace } from "./keyspace.ts";
 import { KeyspaceError } from "./keyspace-error.ts";
 import { eventJson } from "./keyspace-json.ts";
@@ -59,7 +60,7 @@ test("longListing() produces the same bytes as get() despite concurrent changes"
     const options = { isRecursive: true, isSorted: round % 2 === 0 };
     const expected = eventJson(keyspace.get("/1", options), JSON_OPTIONS);
     const chunks: string[] = [];
-    const write = (chunk: string) => chunks.push(chunk);
+    const write = (chunk: string) => chunks.push(decodeByteText(chunk));
     const listing = keyspace.longListing("/1", { ...options, ...JSON_OPTIONS, write });
     assert.ok(listing !== null, `seed ${SEED}`);
     let stepsCount = 0;
@@ -96,7 +97,7 @@ test("non-recursive longListing() lists one level, and can list a hidden directo
   set(keyspace, "/_h/_not", "x");
   const options = { isRecursive: false, isSorted: false };
   const chunks: string[] = [];
-  const write = (chunk: string) => chunks.push(chunk);
+  const write = (chunk: string) => chunks.push(decodeByteText(chunk));
   const listing = keyspace.longListing("/1/_h", { ...options, ...JSON_OPTIONS, write });
   assert.equal([...listing!].length > 1, true);
   assert.equal(chunks.join(""), eventJson(keyspace.get("/1/_h", options), JSON_OPTIONS));

@@ -13,13 +13,13 @@ import {
   SHORT_LISTING_CHARS,
   SHORT_LISTING_NODES,
 } from "./limits.ts";
-import type { TreeNode } from "./tree-node.ts";
+import type { ByteText, TreeNode } from "./tree-node.ts";
 import type { TreeSnapshot } from "./tree-snapshot.ts";
 
 export type LongListingOptions = ListingOptions &
   JsonOptions & {
-    /** Receives the next chunk of JSON. */
-    readonly write: (chunk: string) => void;
+    /** Receives the next chunk of JSON, as UTF-8 bytes. */
+    readonly write: (chunk: ByteText) => void;
   };
 
 interface OpenDirectory {
@@ -54,11 +54,14 @@ export function* renderListing(
   snapshot: TreeSnapshot,
   options: LongListingOptions,
 ): Generator<void, void> {
-  let text = '{"action":"get","node":';
+  // Joining makes a chunk one flat string. Concatenation would retain each of its pieces.
+  const pieces = ['{"action":"get","node":'];
+  let chunkLength = 0;
   let stepsCount = 0;
   const open = [yield* openDirectory(top, snapshot, options)];
   for (let directory = open.at(-1); directory !== undefined; directory = open.at(-1)) {
     const child = directory.children[directory.next++];
+    let text = "";
     if (child === undefined) {
       const { view } = directory;
       text += directory.isEmpty ? nodeJson(view, options) : directoryJson(view, options).end;
@@ -70,14 +73,16 @@ export function* renderListing(
         open.push(yield* openDirectory(child, snapshot, options));
       } else text += nodeJson(snapshot.viewOf(child), options);
     }
-    const isChunkFull = text.length >= LISTING_CHUNK_CHARS;
+    if (text !== "") pieces.push(text);
+    chunkLength += text.length;
+    const isChunkFull = chunkLength >= LISTING_CHUNK_CHARS;
     if (isChunkFull) {
-      options.write(text);
-      text = "";
+      options.write(pieces.splice(0).join(""));
+      chunkLength = 0;
     }
     if (isChunkFull || ++stepsCount % LISTING_STEP_NODES === 0) yield;
   }
-  options.write(`${text}}`);
+  options.write(`${pieces.join("")}}`);
 }
 
 function* openDirectory(
