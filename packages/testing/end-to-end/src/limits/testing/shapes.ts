@@ -9,7 +9,7 @@ const EXEMPT = [
   // Administration and diagnosis
   /^(Auth|Cluster|Maintenance|Health|Diagnosis|Limits|Backup|History|Access|Enforcement|Revocations)\/|KV\/Compact/,
   / \/(v2\/(members|machines|stats|auth)|config\/|v1\/status\/)/,
-  / \/api\/v1\/(login|me|openapi|problems|cluster|stats|maintenance|rpc|snapshot|audit|doctor|callers|backups|revisions)/,
+  / \/api\/v1\/(login|logout|me|auth|openapi|problems|cluster|stats|maintenance|rpc|snapshot|audit|doctor|callers|backups|revisions)/,
   // Keeping or releasing a lease, a lock or a registration
   /LeaseKeepAlive|\/(renew|beat|destroy|deregister)|check\/(pass|warn|fail|update)/,
   /DELETE \/api\/v1\/(services|nodes)/,
