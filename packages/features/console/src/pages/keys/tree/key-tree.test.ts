@@ -75,3 +75,12 @@ test("a refresh rereads only the visible rows, and only after a change", async (
   await tree.refresh(tree.rows.value.slice(0, 2), store.revision);
   assert.equal(store.reads, reads);
 });
+
+test("a refresh of outdated rows does not move the window away from a revealed key", async () => {
+  const { store, tree, shown } = setUp([..."abcdefghij"]);
+  await tree.loadMore("");
+  const rendered = tree.rows.value;
+  await Promise.all([tree.reveal([], "g"), tree.refresh(rendered, store.revision)]);
+  await tree.refresh(rendered, store.revision);
+  assert.equal(shown(), "(earlier) g h i (more)");
+});

@@ -108,9 +108,12 @@ export class KeyTree {
     const expanded = rows.filter(({ kind, path }) => kind === "prefix" && this.isExpanded(path));
     const prefixes = new Set(["", ...starts.keys(), ...expanded.map(({ path }) => path)]);
     const refreshLevel = (prefix: string) =>
-      this.#read(prefix, ({ isPaged, nodes, start, lastRead }) => {
+      this.#read(prefix, (level) => {
+        const { isPaged, nodes, start, lastRead } = level;
         const first = starts.get(prefix);
-        const from = isPaged && first !== undefined && first !== nodes[0]?.path ? first : start;
+        // The window may have moved since the rows were rendered, and must not move back.
+        const isInWindow = first !== undefined && covers(level, first);
+        const from = isPaged && isInWindow && first !== nodes[0]?.path ? first : start;
         return lastRead.revision >= revision && lastRead.from === from ? null : from;
       });
     await Promise.all([...prefixes].map(refreshLevel));
