@@ -2,7 +2,7 @@
 // Packages are named by their path below packages/.
 
 /** The groups of packages, lowest first. No package may import from a group above its own. */
-const GROUPS = ["core", "client", "tooling", "features", "commands", "compat", "testing"];
+const GROUPS = ["core", "client", "tooling", "features", "commands", "testing"];
 
 const core = (...names) => names.map((name) => `core/${name}`);
 
@@ -115,7 +115,6 @@ export const layers = {
     imports: [COMMAND_KIT, "features/kit", "features/registry", ...Object.keys(features)],
   },
 
-  "compat/server": { imports: [...wholeCore, "features/pprof", "features/tracing"] },
 
   "testing/test-server": { imports: [...wholeCore, "client/library", "features/registry"] },
   "testing/testkit": { testOnly: true },

@@ -46,14 +46,15 @@ export function buildOverlay({ baseline, candidate }: Comparison, root: string):
     fs.writeFileSync(path, `export * from "./${basename(path)}.released.js";\n${code}\n`);
   };
 
-  for (const specifier of ["@kvorum/test-server", "@kvorum/server", "@kvorum/server/member"]) {
-    fs.writeFileSync(released(specifier), `export * from ${current(specifier)};\n`);
-  }
+  const testServer = "@kvorum/test-server";
+  fs.writeFileSync(released(testServer), `export * from ${current(testServer)};\n`);
   // Elsewhere, the released client is part of the harness and calls the candidate's members.
-  for (const user of ["@kvorum/test-server", "@kvorum/server"]) {
-    for (const path of ["node_modules/@kvorum/library", "node_modules/@kvorum/client"]) {
-      link(join(candidate.root, path), join(dirname(released(user)), path));
-    }
+  for (const [name, currentName] of [
+    ["library", "library"],
+    ["client", "client"],
+  ]) {
+    const path = join(dirname(released(testServer)), `node_modules/@kvorum/${name}`);
+    link(join(candidate.root, `node_modules/@kvorum/${currentName}`), path);
   }
   const features = "@kvorum/testkit/features";
   override(

@@ -10,7 +10,6 @@ import { buildOverlay } from "./overlay.ts";
 const QUICK = {
   "testing/end-to-end": ["release/documents", "interop/grpc-js"],
   "testing/test-server": ["examples", "manual", "library", "library-safety", "recipes"],
-  "compat/server": ["released-program"],
   "features/limits": ["limits"],
   "features/plain-api": ["keys", "locks"],
   "features/discovery": ["consul/kv", "dns/dns", "commands/service/service"],

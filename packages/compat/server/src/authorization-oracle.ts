@@ -1,1 +1,0 @@
-export * from "@kvorum/server-core/authorization-oracle";

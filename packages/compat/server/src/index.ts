@@ -1,2 +1,0 @@
-export * from "@kvorum/server-core";
-export { startServer } from "./start-server.ts";
