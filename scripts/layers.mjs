@@ -115,7 +115,6 @@ export const layers = {
     imports: [COMMAND_KIT, "features/kit", "features/registry", ...Object.keys(features)],
   },
 
-
   "testing/test-server": { imports: [...wholeCore, "client/library", "features/registry"] },
   "testing/testkit": { testOnly: true },
   "testing/sim": { testOnly: true },

@@ -1,8 +1,8 @@
 /** Users, roles and permissions. */
 
 import { checkArgument, must, type Schema } from "@kvorum/base/options";
-import { auth, type Client } from "@kvorum/client";
 import * as authpb from "@kvorum/proto/authpb";
+import { auth, type Client } from "@kvorum/transport";
 import { type AdminCall, adminCall } from "./admin-call.ts";
 import { jsonSafe } from "./json-safe.ts";
 import type { Key, KeyRange, KeySpace } from "./keys.ts";

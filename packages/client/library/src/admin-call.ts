@@ -1,9 +1,9 @@
 /** The call helper of the auth, cluster and maintenance APIs. */
 
 import { checkOptions, type Schema } from "@kvorum/base/options";
-import type { Client, Method } from "@kvorum/client";
 import type { Init } from "@kvorum/proto";
 import * as pb from "@kvorum/proto/etcdserverpb";
+import type { Client, Method } from "@kvorum/transport";
 import type { CallOptions } from "./options.ts";
 import { checkMessage } from "./raw-request.ts";
 import { callSchema } from "./schemas.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { settled } from "@kvorum/base/testing";
-import { CallFailure } from "@kvorum/client";
+import { CallFailure } from "@kvorum/transport";
 import { SmallEtcd } from "./testing/small-etcd.ts";
 
 test("atomically: a failed first read causes no unhandled rejection", async () => {

@@ -1,7 +1,7 @@
 /** Creates the error with which a pending wait rejects when its client is closed. */
 
-import { ClientError } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
+import { ClientError } from "@kvorum/transport";
 
 export function clientClosed(): ClientError {
   return new ClientError({

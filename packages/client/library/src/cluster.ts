@@ -1,8 +1,8 @@
 /** Cluster membership. */
 
 import { aliased, must, type Schema } from "@kvorum/base/options";
-import { type Client, cluster } from "@kvorum/client";
 import type { etcdserverpb as pb } from "@kvorum/proto";
+import { type Client, cluster } from "@kvorum/transport";
 import { type AdminCall, adminCall } from "./admin-call.ts";
 import { jsonSafe } from "./json-safe.ts";
 import type { CallOptions } from "./options.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { CallFailure, type Channel } from "@kvorum/client";
+import { CallFailure, type Channel } from "@kvorum/transport";
 import { Election } from "./recipes/election.ts";
 import { Schedule } from "./recipes/schedule.ts";
 import { Topic } from "./recipes/topic.ts";

@@ -1,5 +1,5 @@
 import { warnOnce } from "@kvorum/base/options";
-import type { Client } from "@kvorum/client";
+import type { Client } from "@kvorum/transport";
 
 /**
  * Makes the client emit one process warning if it fails to make its first connection. Call it before

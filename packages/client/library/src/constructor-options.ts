@@ -10,7 +10,7 @@ import {
   tuning,
   warnOnce,
 } from "@kvorum/base/options";
-import { EndpointError, parseEndpoint } from "@kvorum/client";
+import { EndpointError, parseEndpoint } from "@kvorum/transport";
 import type { EtcdOptions } from "./options.ts";
 
 const CALL = "new Etcd()";

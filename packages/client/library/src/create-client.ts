@@ -1,6 +1,7 @@
 /** Creates a client from the application's connection options. */
 
 import { warnOnce } from "@kvorum/base/options";
+import { normalizeTlsCredentials } from "@kvorum/net";
 import {
   Client,
   type Connect,
@@ -9,8 +10,7 @@ import {
   renewingConnector,
   syncEndpoints,
   type TlsOptions,
-} from "@kvorum/client";
-import { normalizeTlsCredentials } from "@kvorum/net";
+} from "@kvorum/transport";
 import { warnIfNeverConnected } from "./connection-warning.ts";
 import { InstrumentedClient } from "./instrumented-client.ts";
 import { DEFAULT_CALL_TIMEOUT_MS, DEFAULT_KEEPALIVE_TIMEOUT_MS } from "./limits.ts";

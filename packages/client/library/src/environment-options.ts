@@ -1,8 +1,8 @@
 /** Converts etcdctl's environment variables to the options of a client. */
 
 import { messageOf, parseBool, parseDuration } from "@kvorum/base";
-import { parseEndpoint, usesTls } from "@kvorum/client";
 import { keepingLastValid, watchTlsFiles } from "@kvorum/net";
+import { parseEndpoint, usesTls } from "@kvorum/transport";
 import type { EtcdOptions, EtcdTls } from "./options.ts";
 
 type Variables = Readonly<Record<string, string | undefined>>;

@@ -1,7 +1,7 @@
 /** The entry point of the library. */
 
 import { checkArgument, must } from "@kvorum/base/options";
-import { Client, findEndpoints, shareIdentity } from "@kvorum/client";
+import { Client, findEndpoints, shareIdentity } from "@kvorum/transport";
 import { Accounts } from "./accounts.ts";
 import { Cluster } from "./cluster.ts";
 import { textCodec } from "./codecs.ts";

@@ -1,4 +1,4 @@
-import { type Client, ClientError, lease as leases, retryWrite } from "@kvorum/client";
+import { type Client, ClientError, lease as leases, retryWrite } from "@kvorum/transport";
 import type { CallOptions } from "./options.ts";
 
 /**

@@ -7,7 +7,7 @@ export {
   ConnectionError,
   EndpointError,
   type FailedAttempt,
-} from "@kvorum/client";
+} from "@kvorum/transport";
 export type { Access, Accounts, Permission } from "./accounts.ts";
 export type { AtomicView } from "./atomic-work.ts";
 export type { Cluster, MemberInfo } from "./cluster.ts";

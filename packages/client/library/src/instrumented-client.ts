@@ -1,7 +1,7 @@
 /** A client that reports every unary call to the `onCall` hook, including those of leases and recipes. */
 
-import { Client, type ClientOptions, type Method } from "@kvorum/client";
 import type { Init } from "@kvorum/proto";
+import { Client, type ClientOptions, type Method } from "@kvorum/transport";
 import type { CallOptions, OnCall } from "./options.ts";
 
 export class InstrumentedClient extends Client {

@@ -1,6 +1,6 @@
 /** Inspecting leases, including those of other clients. */
 
-import { type Client, lease } from "@kvorum/client";
+import { type Client, lease } from "@kvorum/transport";
 import { jsonSafe } from "./json-safe.ts";
 import { type Key, type KeySpace, textOrBytes } from "./keys.ts";
 import type { CallOptions } from "./options.ts";

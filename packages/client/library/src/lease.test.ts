@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { test } from "node:test";
-import { CallFailure } from "@kvorum/client";
+import { CallFailure } from "@kvorum/transport";
 import { rejection, SmallEtcd } from "./testing/small-etcd.ts";
 
 test("a lease re-authenticates when the server no longer accepts its token", async () => {

@@ -20,7 +20,7 @@ import {
   pause,
   retryWrite,
   shareIdentity,
-} from "@kvorum/client";
+} from "@kvorum/transport";
 import { grantLease } from "./grant-lease.ts";
 import { RENEWAL_FRACTION, RENEWAL_RETRY_MS } from "./limits.ts";
 import type { CallOptions } from "./options.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
-import { CallFailure, Client } from "@kvorum/client";
 import { errorTable } from "@kvorum/proto";
 import * as pb from "@kvorum/proto/etcdserverpb";
+import { CallFailure, Client } from "@kvorum/transport";
 import { Maintenance } from "./maintenance.ts";
 import { SmallStream } from "./testing/small-stream.ts";
 

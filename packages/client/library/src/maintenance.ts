@@ -8,8 +8,8 @@ import {
   must,
   type Schema,
 } from "@kvorum/base/options";
-import { type Client, kv, maintenance } from "@kvorum/client";
 import * as pb from "@kvorum/proto/etcdserverpb";
+import { type Client, kv, maintenance } from "@kvorum/transport";
 import { type AdminCall, adminCall } from "./admin-call.ts";
 import { jsonSafe } from "./json-safe.ts";
 import { MAX_SNAPSHOT_ATTEMPTS } from "./limits.ts";

@@ -1,6 +1,6 @@
 /** The options of a client, and the options that all calls share. */
 
-import type { ConnectionChange, FailedAttempt } from "@kvorum/client";
+import type { ConnectionChange, FailedAttempt } from "@kvorum/transport";
 
 /** Options for `new Etcd()`. */
 export interface EtcdOptions {

@@ -1,6 +1,8 @@
 /** Direct access to the RPCs of etcd's v3 API. */
 
 import { checkOptions, must, type Schema } from "@kvorum/base/options";
+import type { Init } from "@kvorum/proto";
+import * as pb from "@kvorum/proto/etcdserverpb";
 import {
   auth,
   type Client,
@@ -11,9 +13,7 @@ import {
   type Method,
   maintenance,
   watchMethod,
-} from "@kvorum/client";
-import type { Init } from "@kvorum/proto";
-import * as pb from "@kvorum/proto/etcdserverpb";
+} from "@kvorum/transport";
 import { jsonSafe } from "./json-safe.ts";
 import type { CallOptions } from "./options.ts";
 import { checkMessage } from "./raw-request.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClientError } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
+import { ClientError } from "@kvorum/transport";
 import { CleanupRunner } from "./retry-cleanup.ts";
 import { SmallEtcd } from "./testing/small-etcd.ts";
 

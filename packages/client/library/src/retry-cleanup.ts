@@ -1,7 +1,7 @@
 /** Background retries of a cleanup that failed, such as the deletion of a lock's key. */
 
 import { backoff, type Timers } from "@kvorum/base";
-import { ClientError, pause, withUnknownOutcome } from "@kvorum/client";
+import { ClientError, pause, withUnknownOutcome } from "@kvorum/transport";
 import { CLEANUP_TIMEOUT_MS, MAX_CLEANUP_RETRY_MS, RENEWAL_RETRY_MS } from "./limits.ts";
 import type { CallOptions } from "./options.ts";
 import { isPermanent } from "./transient-errors.ts";

@@ -1,7 +1,7 @@
 /** Classifies errors as transient (worth retrying) or permanent. */
 
-import { ClientError } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
+import { ClientError } from "@kvorum/transport";
 
 /** True if the servers are unreachable, leaderless or overloaded, or if a lease was revoked. */
 export function isTransient(error: unknown): boolean {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CallFailure } from "@kvorum/client";
+import { CallFailure } from "@kvorum/transport";
 import { Topic } from "./recipes/topic.ts";
 import type { Store } from "./store.ts";
 import { SmallEtcd } from "./testing/small-etcd.ts";

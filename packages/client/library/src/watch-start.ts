@@ -5,9 +5,9 @@
  */
 
 import { concatBytes } from "@kvorum/base";
-import { type CallOptions, type Client, isTemporary, kv, lease, pause } from "@kvorum/client";
 import type * as pb from "@kvorum/proto/etcdserverpb";
 import * as mvccpb from "@kvorum/proto/mvccpb";
+import { type CallOptions, type Client, isTemporary, kv, lease, pause } from "@kvorum/transport";
 
 const RETRY_DELAY_MS = 100;
 

@@ -1,5 +1,5 @@
 import { shellWord } from "@kvorum/base";
-import type { ServerConfig } from "@kvorum/server-core";
+import type { ServerConfig } from "@kvorum/server";
 import { corruptionOf } from "@kvorum/storage";
 
 /** Log fields that tell the operator how to recover from corrupt data. Empty for other errors. */

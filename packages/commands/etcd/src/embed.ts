@@ -6,7 +6,7 @@
  */
 
 import { checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
-import { decideStart, type ServerConfig, StartRefused } from "@kvorum/server-core";
+import { decideStart, type ServerConfig, StartRefused } from "@kvorum/server";
 import type { LogSink } from "@kvorum/telemetry";
 import { startWithDiscovery } from "./discovery/start.ts";
 import { processEnvironment } from "./process/environment.ts";

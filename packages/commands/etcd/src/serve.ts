@@ -17,7 +17,7 @@ import {
   type ServerConfig,
   StartRefused,
   startOrReplace,
-} from "@kvorum/server-core";
+} from "@kvorum/server";
 import { type Logger, ServiceManager } from "@kvorum/telemetry";
 import { corruptionAdvice } from "./corruption-advice.ts";
 import { startWithDiscovery } from "./discovery/start.ts";

@@ -4,7 +4,7 @@
  */
 
 import { endianness } from "node:os";
-import { goArchitecture, versionText } from "@kvorum/server-core";
+import { goArchitecture, versionText } from "@kvorum/server";
 import type { Subcommand, SubcommandStreams } from "./subcommand.ts";
 
 const subcommands: { readonly [name: string]: Subcommand } = {

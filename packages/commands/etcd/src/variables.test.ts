@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import { extensions } from "@kvorum/features";
-import { decideStart } from "@kvorum/server-core";
+import { decideStart } from "@kvorum/server";
 
 function start(environment: Record<string, string>, ...flags: readonly string[]) {
   let log = "";

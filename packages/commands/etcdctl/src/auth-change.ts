@@ -1,8 +1,8 @@
 /** The user and role commands that send one request and print one line. */
 
-import type { Method } from "@kvorum/client";
 import type { CommandCall } from "@kvorum/command-kit";
 import type { Init, etcdserverpb as pb } from "@kvorum/proto";
+import type { Method } from "@kvorum/transport";
 import { doneRendering } from "./render/header.ts";
 import { withClient } from "./session.ts";
 

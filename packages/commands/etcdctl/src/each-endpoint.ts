@@ -1,7 +1,7 @@
 /** Support for commands that query each endpoint separately and continue if one fails. */
 
-import { type Client, ClientError, cluster } from "@kvorum/client";
 import { type CommandCall, CommandError, callFailed, ExitCode } from "@kvorum/command-kit";
+import { type Client, ClientError, cluster } from "@kvorum/transport";
 import type { Session } from "./session.ts";
 import { withSession } from "./session.ts";
 

@@ -1,8 +1,8 @@
 /** Fetches a page from a member's client port with the session's TLS settings. */
 
-import { endpointUrl, parseEndpoint, usesTls } from "@kvorum/client";
 import { withSystemCas } from "@kvorum/connection";
 import { HttpClient } from "@kvorum/net";
+import { endpointUrl, parseEndpoint, usesTls } from "@kvorum/transport";
 import type { Session } from "./session.ts";
 
 /**

@@ -2,9 +2,9 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { bytesToText } from "@kvorum/base";
-import type { HeldLock, LeaseSession } from "@kvorum/client";
 import { type ChildResult, CommandError, ExitCode, type Terminal } from "@kvorum/command-kit";
 import { ignoreSignals, startCommand } from "@kvorum/command-kit/child";
+import type { HeldLock, LeaseSession } from "@kvorum/transport";
 import { childEnvironment } from "./child.ts";
 
 /** The command receives SIGTERM when this share of the TTL remains without a renewal. */

@@ -1,9 +1,15 @@
 /**
- * Tests the locks, elections, watches and lease renewals of @kvorum/client against a real member.
+ * Tests the locks, elections, watches and lease renewals of @kvorum/transport against a real member.
  */
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
+import {
+  kvorumServer,
+  type MemberProcess,
+  referenceServer,
+  type ServerCommand,
+} from "@kvorum/testkit";
 import {
   acquireLock,
   Client,
@@ -15,13 +21,7 @@ import {
   lease,
   observeLeaders,
   WatchConnection,
-} from "@kvorum/client";
-import {
-  kvorumServer,
-  type MemberProcess,
-  referenceServer,
-  type ServerCommand,
-} from "@kvorum/testkit";
+} from "@kvorum/transport";
 import { startMember } from "./testing/recorded-member.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -169,5 +169,9 @@ function suite(title: string, command: ServerCommand | null, missing: string): v
   });
 }
 
-suite("@kvorum/client with a Go member", referenceServer(), "there is no etcd on this machine");
-suite("@kvorum/client with a Kvorum member", kvorumServer(), "packages/commands/etcd is not built");
+suite("@kvorum/transport with a Go member", referenceServer(), "there is no etcd on this machine");
+suite(
+  "@kvorum/transport with a Kvorum member",
+  kvorumServer(),
+  "packages/commands/etcd is not built",
+);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { LeaseSession } from "@kvorum/client";
+import type { LeaseSession } from "@kvorum/transport";
 import { unlessLost } from "./lost-lease.ts";
 
 const leaseThat = (lost: Promise<void>) => ({ lost }) as unknown as LeaseSession;

@@ -1,4 +1,4 @@
-import type { LeaseSession } from "@kvorum/client";
+import type { LeaseSession } from "@kvorum/transport";
 
 /**
  * Calls `giveBack` to release whatever is held under the lease. Skips the call if the lease is

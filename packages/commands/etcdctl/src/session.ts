@@ -6,17 +6,6 @@
  */
 
 import {
-  addressText,
-  Client,
-  type Endpoint,
-  type FailedAttempt,
-  parseEndpoint,
-  type ReadTls,
-  statusText,
-  usesTls,
-  withProxyFallback,
-} from "@kvorum/client";
-import {
   type CommandCall,
   callFailed,
   ExitCode,
@@ -36,6 +25,17 @@ import {
   reachServer,
   readConnection,
 } from "@kvorum/connection";
+import {
+  addressText,
+  Client,
+  type Endpoint,
+  type FailedAttempt,
+  parseEndpoint,
+  type ReadTls,
+  statusText,
+  usesTls,
+  withProxyFallback,
+} from "@kvorum/transport";
 
 export class Session {
   readonly terminal: Terminal;

@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { until } from "@kvorum/base/testing";
-import { cluster } from "@kvorum/client";
 import { GrpcRoutes, Http2Server } from "@kvorum/http2";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import { cluster } from "@kvorum/transport";
 import { silentLog, startProxy } from "./testing/running-proxy.ts";
 
 test("a sync keeps the configured endpoints, and ignores a remote member's localhost", async (t) => {

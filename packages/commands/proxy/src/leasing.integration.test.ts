@@ -5,9 +5,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { test } from "node:test";
 import { utf8ToBytes as bytes, bytesToUtf8 } from "@kvorum/base";
 import { boundToThisProcess } from "@kvorum/base/testing";
-import { type Client, ClientError, kv, WatchConnection } from "@kvorum/client";
 import type { mvccpb } from "@kvorum/proto";
 import { freePorts, kvorumServer, referenceServer, withCluster } from "@kvorum/testkit";
+import { type Client, ClientError, kv, WatchConnection } from "@kvorum/transport";
 import { connect, type RunningProxy, startProxy } from "./testing/running-proxy.ts";
 
 const program = kvorumServer();

@@ -1,5 +1,5 @@
 /**
- * The entry point `@kvorum/server-core/member`: a member and its services, without listeners or process
+ * The entry point `@kvorum/server/member`: a member and its services, without listeners or process
  * management. Replication is implemented in `@kvorum/member`.
  */
 

@@ -1,4 +1,4 @@
-/** `@kvorum/server-core/settings`: reads and verifies a member's settings without starting it. */
+/** `@kvorum/server/settings`: reads and verifies a member's settings without starting it. */
 
 export { peerRouter, peerSourceAddress } from "./cluster/peer-addresses.ts";
 export { configFileRejection, flagNameRejection } from "./command/check-config-file.ts";

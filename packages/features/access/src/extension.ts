@@ -1,4 +1,4 @@
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 
 export const CERTIFICATE_USERS_CALL = "/kvorum.Access/CertificateUsers";
 

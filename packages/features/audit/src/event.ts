@@ -3,7 +3,7 @@
  * never be written to the log.
  */
 
-import type { Principal } from "@kvorum/server-core/extension";
+import type { Principal } from "@kvorum/server/extension";
 import type { ByteText } from "@kvorum/store";
 
 export const VERBS = ["read", "write", "watch", "lease", "auth", "admin"] as const;

@@ -1,4 +1,4 @@
-import { type Extension, parseRotation } from "@kvorum/server-core/extension";
+import { type Extension, parseRotation } from "@kvorum/server/extension";
 import { type Flags, flags } from "./flags.ts";
 
 export const audit: Extension<Flags> = {

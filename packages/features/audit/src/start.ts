@@ -1,7 +1,6 @@
 import { ValueError } from "@kvorum/base";
-import { pause } from "@kvorum/client";
 import { addApiFeature, HTTP_AUDITOR } from "@kvorum/feature-kit";
-import { type ExtensionHost, parseRotation } from "@kvorum/server-core/extension";
+import { type ExtensionHost, parseRotation } from "@kvorum/server/extension";
 import {
   counter,
   createMetrics,
@@ -9,6 +8,7 @@ import {
   goErrorText,
   type RotationSettings,
 } from "@kvorum/telemetry";
+import { pause } from "@kvorum/transport";
 import { Auditor } from "./auditor.ts";
 import type { Flags } from "./flags.ts";
 import { BUFFER_BYTES, POLICY_POLL_MS, STRICT_BUFFER_FACTOR } from "./limits.ts";

@@ -1,6 +1,6 @@
 import type { Timers } from "@kvorum/base";
 import { onAbortUntil, referencedTimers } from "@kvorum/base/system";
-import { pause } from "@kvorum/client";
+import { pause } from "@kvorum/transport";
 
 /** Wakes a loop. Notifications that arrive while the loop is busy are merged, and never lost. */
 export class Wakeup {

@@ -1,4 +1,4 @@
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { type Flags, flags } from "./flags.ts";
 
 /** A template for new extensions: one flag, one interceptor, one task, one metric and one route. */

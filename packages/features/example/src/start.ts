@@ -1,5 +1,5 @@
 import { localClient } from "@kvorum/feature-kit/local-client";
-import { type ExtensionHost, type HttpExchange, isGet } from "@kvorum/server-core/extension";
+import { type ExtensionHost, type HttpExchange, isGet } from "@kvorum/server/extension";
 import { counter, createMetrics } from "@kvorum/telemetry";
 import type { Flags } from "./flags.ts";
 

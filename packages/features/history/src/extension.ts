@@ -1,4 +1,4 @@
-import { type Extension, flag } from "@kvorum/server-core/extension";
+import { type Extension, flag } from "@kvorum/server/extension";
 import { start } from "./member/start.ts";
 
 const flags = {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readMetrics } from "@kvorum/feature-kit";
 import type { etcdserverpb } from "@kvorum/proto";
-import type { FirstStartHost } from "@kvorum/server-core/extension";
+import type { FirstStartHost } from "@kvorum/server/extension";
 import { Admission } from "./admission.ts";
 import type { ClusterApi } from "./cluster-api.ts";
 import type { Flags } from "./flags.ts";

@@ -1,8 +1,8 @@
 /** Obtains a member ID for a process without data: removes the replaced member and adds a learner. */
 
-import { cluster, pause } from "@kvorum/client";
 import type { etcdserverpb } from "@kvorum/proto";
-import type { FirstStartHost, FoundCluster } from "@kvorum/server-core/extension";
+import type { FirstStartHost, FoundCluster } from "@kvorum/server/extension";
+import { cluster, pause } from "@kvorum/transport";
 import type { ClusterApi } from "./cluster-api.ts";
 import type { Flags } from "./flags.ts";
 import { JoinError, TransientError, waitLogger } from "./join-error.ts";

@@ -2,6 +2,10 @@
 
 import { readFileSync } from "node:fs";
 import { decodeTextFile } from "@kvorum/base";
+import { fetchMetrics, type MetricsReading } from "@kvorum/feature-kit";
+import { defaultCas, type TlsSettings, watchTlsFiles } from "@kvorum/net";
+import type { etcdserverpb, Init } from "@kvorum/proto";
+import type { ExtensionSettings } from "@kvorum/server/extension";
 import {
   type Channel,
   Client,
@@ -14,11 +18,7 @@ import {
   maintenance,
   parseEndpoint,
   renewingConnector,
-} from "@kvorum/client";
-import { fetchMetrics, type MetricsReading } from "@kvorum/feature-kit";
-import { defaultCas, type TlsSettings, watchTlsFiles } from "@kvorum/net";
-import type { etcdserverpb, Init } from "@kvorum/proto";
-import type { ExtensionSettings } from "@kvorum/server-core/extension";
+} from "@kvorum/transport";
 import type { Flags } from "./flags.ts";
 import { JoinError, TransientError } from "./join-error.ts";
 import { CALL_TIMEOUT_MS, DIAL_TIMEOUT_MS } from "./limits.ts";

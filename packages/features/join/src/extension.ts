@@ -1,4 +1,4 @@
-import type { Extension, ExtensionSettings } from "@kvorum/server-core/extension";
+import type { Extension, ExtensionSettings } from "@kvorum/server/extension";
 import { type Flags, flags } from "./flags.ts";
 
 /** `--join`: adds this member to a running cluster. See docs/operate/clustering.md. */

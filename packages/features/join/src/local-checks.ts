@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { isServerAbsent } from "@kvorum/net";
-import type { FirstStartHost } from "@kvorum/server-core/extension";
+import type { FirstStartHost } from "@kvorum/server/extension";
 import type { Flags } from "./flags.ts";
 import { JoinError } from "./join-error.ts";
 import { DIAL_TIMEOUT_MS } from "./limits.ts";

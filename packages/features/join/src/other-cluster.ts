@@ -1,7 +1,7 @@
 /** Detects a member that would ignore `--join`, because it already has the data of a cluster of one. */
 
 import { messageOf } from "@kvorum/base";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { ClusterApi } from "./cluster-api.ts";
 import type { Flags } from "./flags.ts";
 

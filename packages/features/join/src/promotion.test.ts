@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import type { ClusterApi } from "./cluster-api.ts";
 import type { Flags } from "./flags.ts";
 import { TransientError } from "./join-error.ts";

@@ -4,8 +4,8 @@
  * commits as a voter.
  */
 
-import { cluster, pause } from "@kvorum/client";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { cluster, pause } from "@kvorum/transport";
 import { type ClusterApi, isSecure } from "./cluster-api.ts";
 import type { Flags } from "./flags.ts";
 import { TransientError, waitLogger } from "./join-error.ts";

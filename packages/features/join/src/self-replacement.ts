@@ -5,10 +5,10 @@
 
 import { join } from "node:path";
 import { formatSize, messageOf } from "@kvorum/base";
-import { cluster, pause } from "@kvorum/client";
 import { type Examination, examine, StoppedFiles } from "@kvorum/offline";
-import type { DamageHost } from "@kvorum/server-core/extension";
+import type { DamageHost } from "@kvorum/server/extension";
 import { NodeFileSystem, openDataDirectory, RollbackMark } from "@kvorum/storage";
+import { cluster, pause } from "@kvorum/transport";
 import { ClusterApi } from "./cluster-api.ts";
 import { DamagedData } from "./damaged-data.ts";
 import type { Flags } from "./flags.ts";

@@ -1,6 +1,6 @@
-import { ClientError } from "@kvorum/client";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import { printable } from "@kvorum/feature-kit/command";
+import { ClientError } from "@kvorum/transport";
 
 /** Adds the required permission to a `permission denied` error. Returns any other error unchanged. */
 export function namingPermission(error: unknown, permission: string): unknown {

@@ -3,11 +3,11 @@ import { mkdirSync, rmSync, symlinkSync, truncateSync, writeFileSync } from "nod
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { bytesToText, textToBytes } from "@kvorum/base";
-import { Client, kv, lease as leases } from "@kvorum/client";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { Queue } from "@kvorum/library";
 import { TemporaryDirectory } from "@kvorum/testkit";
 import { enableAuth, printedCommand, runKvorum, startTestMember } from "@kvorum/testkit/features";
+import { Client, kv, lease as leases } from "@kvorum/transport";
 
 async function start(t: TestContext, keys: Record<string, string> = {}) {
   const { url, etcd } = await startTestMember(t);

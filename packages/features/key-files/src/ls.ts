@@ -1,10 +1,10 @@
 /** `kvorum ls` */
 
 import { equalBytes, textToBytes } from "@kvorum/base";
-import { type Client, kv } from "@kvorum/client";
 import { badArguments, count } from "@kvorum/command-kit";
 import { bytesField, keyAfter, ofPrefix, toRequest } from "@kvorum/feature-kit";
 import { defineRun, printable, type Session } from "@kvorum/feature-kit/command";
+import { type Client, kv } from "@kvorum/transport";
 import { MAX_DEPTH } from "./constants.ts";
 import { namingPrefix } from "./denied.ts";
 

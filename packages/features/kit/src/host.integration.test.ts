@@ -3,7 +3,7 @@ import { type TestContext, test } from "node:test";
 import { until } from "@kvorum/base/testing";
 import { Mutex } from "@kvorum/library";
 import { GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
-import { type Extension, type ExtensionHost, flag } from "@kvorum/server-core/extension";
+import { type Extension, type ExtensionHost, flag } from "@kvorum/server/extension";
 import { decide, enableAuth, startTestMember } from "@kvorum/testkit/features";
 import { localClient } from "./local-client/local-client.ts";
 

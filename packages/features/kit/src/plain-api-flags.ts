@@ -1,6 +1,6 @@
 /** The plain API's flags. Features that follow its default, such as the console, read them too. */
 
-import { type ExtensionSettings, flag, type ServerConfig } from "@kvorum/server-core/extension";
+import { type ExtensionSettings, flag, type ServerConfig } from "@kvorum/server/extension";
 
 export const PLAIN_API_GROUP = "Plain HTTP API and console";
 

@@ -1,6 +1,6 @@
 /** The times of revisions, which the `history` feature provides to the other features. */
 
-import { type ExtensionHost, SharedKey } from "@kvorum/server-core/extension";
+import { type ExtensionHost, SharedKey } from "@kvorum/server/extension";
 
 /** When the cluster committed a revision, in Unix milliseconds of this member's clock. */
 export interface TimeInterval {

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { freePorts } from "@kvorum/base/testing";
 import { etcdserverpb as pb } from "@kvorum/proto";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { startTestMember } from "@kvorum/testkit/features";
 
 /** Starts one member for each section. The member's extension `probe` publishes that section. */

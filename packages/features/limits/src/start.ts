@@ -1,7 +1,7 @@
 import { ValueError } from "@kvorum/base";
-import { pause } from "@kvorum/client";
 import { READ_ADMISSION, ReloadedFile } from "@kvorum/feature-kit";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { pause } from "@kvorum/transport";
 import { TICK_MS } from "./bounds.ts";
 import { parsePolicy } from "./policy/parse-policy.ts";
 import type { Policy } from "./policy/policy.ts";

@@ -1,5 +1,5 @@
 import { isPlainApiEnabled, type PlainApiFlags, plainApiFlags } from "@kvorum/feature-kit";
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { start } from "./start.ts";
 
 /** The v3 keys over plain HTTP, without base64. See docs/develop/plain-api.md. */

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kv } from "@kvorum/client";
 import {
   addApiFeature,
   jsonReply,
@@ -9,8 +8,9 @@ import {
   route,
   schema,
 } from "@kvorum/feature-kit";
-import type { Extension, ExtensionHost } from "@kvorum/server-core/extension";
+import type { Extension, ExtensionHost } from "@kvorum/server/extension";
 import { basic, enableAuth, startWithApi } from "@kvorum/testkit/features";
+import { kv } from "@kvorum/transport";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { plainApi } from "./extension.ts";
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { freePorts, until } from "@kvorum/base/testing";
 import { RequestError } from "@kvorum/proto";
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { kvorumServer, MemberProcess } from "@kvorum/testkit";
 import {
   basic,

@@ -5,7 +5,7 @@ import { type TestContext, test } from "node:test";
 import type { Timers } from "@kvorum/base";
 import { until } from "@kvorum/base/testing";
 import { OUTPUT_STALL_MS, type PlainApiFlags } from "@kvorum/feature-kit";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { startWithApi } from "@kvorum/testkit/features";
 import { plainApi } from "./extension.ts";
 import { PROGRESS_INTERVAL_MS } from "./limits.ts";

@@ -1,5 +1,5 @@
 import { API_PREFIX, Dispatcher, type PlainApiFlags, type Reply } from "@kvorum/feature-kit";
-import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
+import type { ExtensionHost, HttpExchange } from "@kvorum/server/extension";
 import { recordHistory } from "./data/stats-history.ts";
 import { PlainProtocol, rejectEarly } from "./http/protocol.ts";
 import { MAX_UNSENT_BYTES } from "./limits.ts";

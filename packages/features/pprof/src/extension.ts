@@ -1,4 +1,4 @@
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 
 /** Serves CPU profiles under /debug/pprof/. Enabled by etcd's `--enable-pprof` or `--log-level=debug`. */
 export const pprof: Extension = {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import type { TimerHandle, Timers } from "@kvorum/base";
 import { Reader } from "@kvorum/proto";
-import type { HttpExchange } from "@kvorum/server-core/extension";
+import type { HttpExchange } from "@kvorum/server/extension";
 import { encodePprof } from "./cpu-profile.ts";
 import { createPprof } from "./pprof.ts";
 

@@ -6,7 +6,7 @@
 import { Session } from "node:inspector/promises";
 import { gzipSync } from "node:zlib";
 import { messageOf, type Timers } from "@kvorum/base";
-import { type HttpExchange, plainError, type RouteHandler } from "@kvorum/server-core/extension";
+import { type HttpExchange, plainError, type RouteHandler } from "@kvorum/server/extension";
 import { encodePprof } from "./cpu-profile.ts";
 
 /** The default and maximum duration of a CPU profile. */

@@ -1,4 +1,4 @@
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { createPprof } from "./pprof.ts";
 
 export function start(host: ExtensionHost): void {

@@ -13,7 +13,7 @@ import { limits } from "@kvorum/limits";
 import { plainApi } from "@kvorum/plain-api";
 import { pprof } from "@kvorum/pprof";
 import { schemas } from "@kvorum/schemas";
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { revocations } from "@kvorum/setup";
 import { space } from "@kvorum/space";
 import { tracing } from "@kvorum/tracing";

@@ -1,4 +1,4 @@
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { start } from "./member/start.ts";
 
 /** Enforces the cluster's schemas. See docs/operate/schemas.md. */

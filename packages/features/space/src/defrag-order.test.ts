@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdserverpb } from "@kvorum/proto";
-import type { MemberReport, PublishedStatus } from "@kvorum/server-core/extension";
+import type { MemberReport, PublishedStatus } from "@kvorum/server/extension";
 import { defragClearance } from "./defrag-order.ts";
 
 type Description =

@@ -6,7 +6,7 @@
  * of them sees the other and returns to the queue.
  */
 
-import type { MemberReport, PublishedStatus } from "@kvorum/server-core/extension";
+import type { MemberReport, PublishedStatus } from "@kvorum/server/extension";
 import { LEADER_DELAY_MS, MAX_LAG_ENTRIES, RETRY_INTERVAL_MS } from "./limits.ts";
 import { sectionOf } from "./section.ts";
 

@@ -1,4 +1,4 @@
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { type Flags, flags } from "./flags.ts";
 
 /** Automatic defragmentation and recovery from a full quota. See docs/operate/maintenance.md. */

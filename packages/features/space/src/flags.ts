@@ -1,4 +1,4 @@
-import { flag } from "@kvorum/server-core/extension";
+import { flag } from "@kvorum/server/extension";
 
 const group = "Automatic maintenance";
 

@@ -3,10 +3,10 @@
  * ordinary API call by the system identity, so it passes auth and appears in the audit log.
  */
 
-import { kv, type Method, maintenance, pause } from "@kvorum/client";
 import { scanUsage } from "@kvorum/feature-kit";
 import { errorTable, type Init, etcdserverpb as pb } from "@kvorum/proto";
-import { type ExtensionHost, LocalCallError } from "@kvorum/server-core/extension";
+import { type ExtensionHost, LocalCallError } from "@kvorum/server/extension";
+import { kv, type Method, maintenance, pause } from "@kvorum/transport";
 import { type Clearance, defragClearance } from "./defrag-order.ts";
 import type { Flags } from "./flags.ts";
 import { HistoryWindow } from "./history-window.ts";

@@ -1,7 +1,7 @@
 /** `GET /api/v1/maintenance`: the state of automatic maintenance on every member. */
 
 import { accessOf, jsonReply, jsonResponse, route, schema } from "@kvorum/feature-kit";
-import type { MemberReport } from "@kvorum/server-core/extension";
+import type { MemberReport } from "@kvorum/server/extension";
 import { remedies } from "./remedies.ts";
 import { sectionOf } from "./section.ts";
 

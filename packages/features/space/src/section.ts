@@ -1,6 +1,6 @@
 /** The state of automatic maintenance, as a member publishes it to its peers and to the console. */
 
-import type { MemberReport } from "@kvorum/server-core/extension";
+import type { MemberReport } from "@kvorum/server/extension";
 import type { Blocker, Modes } from "./policy.ts";
 
 export const actions = ["compact", "defragment", "disarm"] as const;

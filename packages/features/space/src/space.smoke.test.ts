@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Etcd } from "@kvorum/library";
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { until } from "@kvorum/testkit";
 import { decide, enableAuth, startTestMember } from "@kvorum/testkit/features";
 import { space } from "./extension.ts";

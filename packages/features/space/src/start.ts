@@ -1,5 +1,5 @@
 import { addApiFeature } from "@kvorum/feature-kit";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import type { Flags } from "./flags.ts";
 import { Maintainer } from "./maintainer.ts";
 import { getMaintenance } from "./route.ts";

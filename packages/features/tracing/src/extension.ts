@@ -1,4 +1,4 @@
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 
 /** Sends OpenTelemetry traces to a collector. Enabled by etcd's `--enable-distributed-tracing`. */
 export const tracing: Extension = {

@@ -1,7 +1,7 @@
 /** Creates a span for each sampled v3 request, with a child span for each phase of its Raft entries. */
 
 import { GrpcStatus, grpcStatusName } from "@kvorum/proto";
-import type { Interceptor, SettledProposal } from "@kvorum/server-core/extension";
+import type { Interceptor, SettledProposal } from "@kvorum/server/extension";
 import type { ServerSpan, Tracer } from "./tracer.ts";
 
 /** The statuses that OpenTelemetry's conventions treat as server errors. */

@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { assert } from "@kvorum/base";
 import { SERVER_VERSION } from "@kvorum/member";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { counter, createMetrics } from "@kvorum/telemetry";
 import { exportHeaders, resourceAttributes } from "./otel-variables.ts";
 import { encodeResource } from "./otlp.ts";

@@ -5,7 +5,6 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { CallFailure, type Channel, Client, grpcConnector } from "@kvorum/client";
 import {
   Barrier,
   Counter,
@@ -24,6 +23,7 @@ import {
   ServiceRegistry,
   Topic,
 } from "@kvorum/library";
+import { CallFailure, type Channel, Client, grpcConnector } from "@kvorum/transport";
 import { startEtcd } from "./index.ts";
 
 type Moment = "before" | "after";

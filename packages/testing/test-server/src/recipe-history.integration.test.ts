@@ -9,7 +9,6 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { SeededRandom } from "@kvorum/base";
 import { testSeeds } from "@kvorum/base/testing";
-import { CallFailure, Client, grpcConnector } from "@kvorum/client";
 import {
   Barrier,
   Counter,
@@ -27,6 +26,7 @@ import {
   ServiceRegistry,
   Topic,
 } from "@kvorum/library";
+import { CallFailure, Client, grpcConnector } from "@kvorum/transport";
 import { startEtcd } from "./index.ts";
 
 const CLIENTS_COUNT = 4;

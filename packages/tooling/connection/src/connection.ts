@@ -1,6 +1,15 @@
 /** Converts the connection flags and their environment variables to the options of a client. */
 
 import {
+  badArguments,
+  type CommandCall,
+  CommandError,
+  ExitCode,
+  type FlagSet,
+  type Terminal,
+} from "@kvorum/command-kit";
+import { defaultCas, keepingLastValid, TlsInputError, watchTlsFiles } from "@kvorum/net";
+import {
   type Client,
   ClientError,
   type ClientOptions,
@@ -12,16 +21,7 @@ import {
   type ReadTls,
   renewingConnector,
   usesTls,
-} from "@kvorum/client";
-import {
-  badArguments,
-  type CommandCall,
-  CommandError,
-  ExitCode,
-  type FlagSet,
-  type Terminal,
-} from "@kvorum/command-kit";
-import { defaultCas, keepingLastValid, TlsInputError, watchTlsFiles } from "@kvorum/net";
+} from "@kvorum/transport";
 import { discoverEndpoints } from "./discovery.ts";
 import { applyEnvironment, variableName } from "./environment.ts";
 

@@ -1,7 +1,7 @@
 /** Endpoints from DNS SRV records (docs/spec/etcdctl.md 4). */
 
-import { findEndpoints } from "@kvorum/client";
 import { CommandError, ExitCode, type FlagSet, type Terminal } from "@kvorum/command-kit";
+import { findEndpoints } from "@kvorum/transport";
 
 export interface Discovered {
   /** The discovered endpoints, which replace `--endpoints`. */

@@ -17,7 +17,7 @@ import {
   NODE_CHECKS,
   splitSecrets,
 } from "@kvorum/catalog";
-import { ClientError, pause } from "@kvorum/client";
+import { ClientError, pause } from "@kvorum/transport";
 import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";
 import { readCheckers } from "./lenient-reads.ts";

@@ -5,7 +5,7 @@ import {
   type KeyUpdate,
   RELOAD_INTERVAL_MS,
 } from "@kvorum/catalog";
-import { allowManyListeners, pause } from "@kvorum/client";
+import { allowManyListeners, pause } from "@kvorum/transport";
 import { keyText } from "../keys.ts";
 import { PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
 import type { Store } from "../store.ts";

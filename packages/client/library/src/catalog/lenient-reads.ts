@@ -1,7 +1,7 @@
 /** Reads that tolerate a missing permission or an invalid value. */
 
 import { CHECKERS_PREFIX, type CheckerRecord, decodeChecker } from "@kvorum/catalog";
-import { ClientError } from "@kvorum/client";
+import { ClientError } from "@kvorum/transport";
 import type { Entry } from "../entry.ts";
 import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { test } from "node:test";
 import { settled } from "@kvorum/base/testing";
-import { ClientError, type ClientErrorCode } from "@kvorum/client";
+import { ClientError, type ClientErrorCode } from "@kvorum/transport";
 import type { WaitOptions } from "../options.ts";
 import type { Store } from "../store.ts";
 import { SmallEtcd } from "../testing/small-etcd.ts";

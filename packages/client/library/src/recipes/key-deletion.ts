@@ -1,7 +1,7 @@
 /** Detects the deletion of a lock's key, for example by an operator. */
 
 import { warnOnce } from "@kvorum/base/options";
-import { pause } from "@kvorum/client";
+import { pause } from "@kvorum/transport";
 import { singleKeyRange } from "../keys.ts";
 import { HOLDER_WATCH_DELAY_MS } from "../limits.ts";
 import type { Store } from "../store.ts";

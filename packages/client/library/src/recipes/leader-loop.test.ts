@@ -3,7 +3,7 @@ import { getEventListeners, once } from "node:events";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { settled } from "@kvorum/base/testing";
-import { CallFailure } from "@kvorum/client";
+import { CallFailure } from "@kvorum/transport";
 import { rejection, SmallEtcd } from "../testing/small-etcd.ts";
 import { Election, type Leadership } from "./election.ts";
 import { leadUntilDone } from "./leader-loop.ts";

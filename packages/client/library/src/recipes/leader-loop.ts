@@ -1,6 +1,6 @@
 /** The loop of `Election.run()`: campaigns, runs the leader's work, and starts again after a loss. */
 
-import { ClientError, pause } from "@kvorum/client";
+import { ClientError, pause } from "@kvorum/transport";
 import { LeaseLostError } from "../lease.ts";
 import { CLEANUP_TIMEOUT_MS, RENEWAL_RETRY_MS } from "../limits.ts";
 import type { Store } from "../store.ts";

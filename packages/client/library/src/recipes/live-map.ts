@@ -8,7 +8,7 @@ import {
   warnOnce,
 } from "@kvorum/base/options";
 import { onAbortUntil } from "@kvorum/base/system";
-import { allowManyListeners, ClientError, pause } from "@kvorum/client";
+import { allowManyListeners, ClientError, pause } from "@kvorum/transport";
 import type { ValueError } from "../codecs.ts";
 import { type Entry, hasTextKey, ownBytes, unreadableValue } from "../entry.ts";
 import { type KeyRange, keyText } from "../keys.ts";

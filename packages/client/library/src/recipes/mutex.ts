@@ -1,6 +1,5 @@
 /** A mutex. The keys are compatible with Go's `concurrency.Mutex` and `etcdctl lock`. */
 
-import { asClientErrors } from "@kvorum/client";
 import {
   type AcquiredLock,
   acquireLock,
@@ -9,6 +8,7 @@ import {
   tryLock,
   waiterKey,
 } from "@kvorum/locks";
+import { asClientErrors } from "@kvorum/transport";
 import type { Key } from "../keys.ts";
 import type { Store } from "../store.ts";
 import { type HoldingLease, type HoldOptions, LockHandle, withHoldingLease } from "./holding.ts";

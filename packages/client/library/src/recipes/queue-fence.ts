@@ -11,7 +11,7 @@
  * outcome, unless it finds the attempt's effect.
  */
 
-import { ClientError } from "@kvorum/client";
+import { ClientError } from "@kvorum/transport";
 import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";
 import type { Operation } from "../transaction.ts";

@@ -5,7 +5,7 @@
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
-import { allowManyListeners } from "@kvorum/client";
+import { allowManyListeners } from "@kvorum/transport";
 import { type Lease, LeaseLostError } from "../lease.ts";
 import { CLEANUP_TIMEOUT_MS } from "../limits.ts";
 import type { CallOptions } from "../options.ts";

@@ -17,7 +17,7 @@
  */
 
 import { utf8ToBytes } from "@kvorum/base";
-import { ClientError } from "@kvorum/client";
+import { ClientError } from "@kvorum/transport";
 import { clientClosed } from "../client-closed.ts";
 import { type Entry, ownBytes } from "../entry.ts";
 import { keyText } from "../keys.ts";

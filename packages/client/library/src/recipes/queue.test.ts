@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { getMaxListeners } from "node:events";
 import { test } from "node:test";
 import { collectGarbage, settled } from "@kvorum/base/testing";
-import { CallFailure } from "@kvorum/client";
+import { CallFailure } from "@kvorum/transport";
 import { LeaseLostError } from "../lease.ts";
 import { CLEANUP_GRACE_MS } from "../limits.ts";
 import type { Store } from "../store.ts";

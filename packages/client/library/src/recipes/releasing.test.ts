@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { test } from "node:test";
 import { settled } from "@kvorum/base/testing";
-import { CallFailure } from "@kvorum/client";
+import { CallFailure } from "@kvorum/transport";
 import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";
 import { SmallEtcd } from "../testing/small-etcd.ts";

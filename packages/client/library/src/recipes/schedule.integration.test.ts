@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { settled } from "@kvorum/base/testing";
-import { CallFailure, ClientError } from "@kvorum/client";
+import { CallFailure, ClientError } from "@kvorum/transport";
 import { rejection, SmallEtcd } from "../testing/small-etcd.ts";
 import { Schedule } from "./schedule.ts";
 

@@ -1,6 +1,6 @@
 import { checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
 import { joinSignals } from "@kvorum/base/system";
-import { ClientError, pause } from "@kvorum/client";
+import { ClientError, pause } from "@kvorum/transport";
 import { checkedJsonCodec } from "../codecs.ts";
 import type { Key } from "../keys.ts";
 import { RENEWAL_RETRY_MS } from "../limits.ts";

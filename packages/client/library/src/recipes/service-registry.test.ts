@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CallFailure } from "@kvorum/client";
+import { CallFailure } from "@kvorum/transport";
 import { rejection, SmallEtcd } from "../testing/small-etcd.ts";
 import { ServiceRegistry } from "./service-registry.ts";
 

@@ -1,7 +1,7 @@
 /** Cancellation that does not wait for an unresponsive server. */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
-import { allowManyListeners, canceledError } from "@kvorum/client";
+import { allowManyListeners, canceledError } from "@kvorum/transport";
 import { CLEANUP_GRACE_MS } from "../limits.ts";
 
 /**

@@ -2,7 +2,7 @@
 
 import type { Timers } from "@kvorum/base";
 import { joinSignals } from "@kvorum/base/system";
-import { ClientError, deadlineError } from "@kvorum/client";
+import { ClientError, deadlineError } from "@kvorum/transport";
 import type { WaitOptions } from "../options.ts";
 
 /**

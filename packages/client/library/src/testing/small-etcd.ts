@@ -6,6 +6,9 @@
 
 import { bytesToLatin1, SeededRandom } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
+import { type ErrorCode, errorTable } from "@kvorum/proto";
+import * as pb from "@kvorum/proto/etcdserverpb";
+import * as mvccpb from "@kvorum/proto/mvccpb";
 import {
   CallFailure,
   type CallMetadata,
@@ -13,10 +16,7 @@ import {
   Client,
   type ClientOptions,
   type Credentials,
-} from "@kvorum/client";
-import { type ErrorCode, errorTable } from "@kvorum/proto";
-import * as pb from "@kvorum/proto/etcdserverpb";
-import * as mvccpb from "@kvorum/proto/mvccpb";
+} from "@kvorum/transport";
 import { textCodec } from "../codecs.ts";
 import { KeySpace } from "../keys.ts";
 import { Store } from "../store.ts";

@@ -1,6 +1,6 @@
 /** A fake stream for SmallEtcd. Delivered messages are queued until they are read. */
 
-import { CallFailure, type ChannelStream } from "@kvorum/client";
+import { CallFailure, type ChannelStream } from "@kvorum/transport";
 
 export class SmallStream implements ChannelStream {
   onSent: (message: Uint8Array) => void = () => {};

@@ -2,8 +2,8 @@
  * Discovers the initial members of a new cluster through DNS or a discovery service, as configured.
  */
 
-import { resolveSrv } from "@kvorum/client";
-import type { Discover } from "@kvorum/server-core";
+import type { Discover } from "@kvorum/server";
+import { resolveSrv } from "@kvorum/transport";
 import { membersByDns } from "./dns-members.ts";
 import { membersByToken } from "./token-members.ts";
 import { membersByUrl } from "./url-members.ts";

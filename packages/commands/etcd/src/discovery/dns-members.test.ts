@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { test } from "node:test";
-import { type ResolveSrv, resolveSrv as resolveSrvWith } from "@kvorum/client";
-import type { DiscoveryPorts, ServerConfig } from "@kvorum/server-core";
+import type { DiscoveryPorts, ServerConfig } from "@kvorum/server";
 import { freePorts, skipWithout } from "@kvorum/testkit";
+import { type ResolveSrv, resolveSrv as resolveSrvWith } from "@kvorum/transport";
 import { membersByDns, peerUrlsByDns } from "./dns-members.ts";
 
 interface Logged {

@@ -6,8 +6,8 @@
  */
 
 import { messageOf } from "@kvorum/base";
-import type { ResolveSrv, SrvRecord } from "@kvorum/client";
-import type { DiscoveredCluster, DiscoveryPorts, ServerConfig } from "@kvorum/server-core";
+import type { DiscoveredCluster, DiscoveryPorts, ServerConfig } from "@kvorum/server";
+import type { ResolveSrv, SrvRecord } from "@kvorum/transport";
 
 type Config = Pick<
   ServerConfig,

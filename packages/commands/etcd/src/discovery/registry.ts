@@ -1,6 +1,6 @@
 /** What v2 and v3 discovery share: the first `size` members that register form the cluster. */
 
-import type { ServerConfig } from "@kvorum/server-core";
+import type { ServerConfig } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 
 export type Config = Pick<ServerConfig, "name" | "initialAdvertisePeerUrls" | "discovery">;

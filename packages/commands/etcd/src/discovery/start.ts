@@ -7,7 +7,7 @@ import {
   type ServerConfig,
   type ServerDependencies,
   startServer,
-} from "@kvorum/server-core";
+} from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 
 /** Like startServer() of `@kvorum/server`, with discovery support. */

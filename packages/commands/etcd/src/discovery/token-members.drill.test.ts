@@ -5,7 +5,6 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Client, cluster, grpcConnector, kv } from "@kvorum/client";
 import {
   freePorts,
   kvorumServer,
@@ -14,6 +13,7 @@ import {
   TemporaryDirectory,
   withCluster,
 } from "@kvorum/testkit";
+import { Client, cluster, grpcConnector, kv } from "@kvorum/transport";
 
 const main = join(repositoryRoot, "packages/commands/etcd/dist/main.js");
 const TOKEN = "a-token";

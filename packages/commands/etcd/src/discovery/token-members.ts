@@ -10,6 +10,10 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { backoff, prefixEnd, utf8ToBytes } from "@kvorum/base";
+import { defaultCas, watchTlsFiles } from "@kvorum/net";
+import { GrpcStatus } from "@kvorum/proto";
+import { type DiscoveredCluster, newBootstrap } from "@kvorum/server";
+import type { Logger } from "@kvorum/telemetry";
 import {
   Client,
   ClientError,
@@ -19,11 +23,7 @@ import {
   kv,
   type TlsOptions,
   WatchConnection,
-} from "@kvorum/client";
-import { defaultCas, watchTlsFiles } from "@kvorum/net";
-import { GrpcStatus } from "@kvorum/proto";
-import { type DiscoveredCluster, newBootstrap } from "@kvorum/server-core";
-import type { Logger } from "@kvorum/telemetry";
+} from "@kvorum/transport";
 import {
   admittedMembers,
   type Config,

@@ -10,7 +10,6 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { Client, grpcConnector, kv } from "@kvorum/client";
 import {
   freePorts,
   kvorumServer,
@@ -18,6 +17,7 @@ import {
   TemporaryDirectory,
   withCluster,
 } from "@kvorum/testkit";
+import { Client, grpcConnector, kv } from "@kvorum/transport";
 
 const main = join(repositoryRoot, "packages/commands/etcd/dist/main.js");
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { systemClock } from "@kvorum/http2";
-import type { ServerConfig } from "@kvorum/server-core";
+import type { ServerConfig } from "@kvorum/server";
 import { Logger } from "@kvorum/telemetry";
 import { clusterByUrl } from "./url-members.ts";
 

@@ -10,7 +10,7 @@
  */
 
 import { withoutUrlPasswords } from "@kvorum/base";
-import { type DiscoveredCluster, newBootstrap } from "@kvorum/server-core";
+import { type DiscoveredCluster, newBootstrap } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 import { DiscoveryClient, withoutCredentials } from "./discovery-client.ts";
 import {

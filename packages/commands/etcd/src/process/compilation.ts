@@ -2,7 +2,7 @@
  * Tunes when V8 optimizes the member's functions. See docs/decisions/0010-early-optimisation.md.
  */
 
-import { processMemoryLimit } from "@kvorum/server-core";
+import { processMemoryLimit } from "@kvorum/server";
 import type { V8Flag, V8Flags } from "./v8-flags.ts";
 
 /** Maglev, the fast optimizing compiler, counts a function's calls in total and since its last inline cache update. */

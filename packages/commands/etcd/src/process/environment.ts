@@ -5,7 +5,7 @@ import { endianness } from "node:os";
 import { defaultRouteAddress } from "@kvorum/base/host";
 import { extensions } from "@kvorum/features";
 import { systemClock, unreferencedTimers } from "@kvorum/http2";
-import { type decideStart, goArchitecture } from "@kvorum/server-core";
+import { type decideStart, goArchitecture } from "@kvorum/server";
 
 export function processEnvironment(): Pick<
   Parameters<typeof decideStart>[0],

@@ -1,6 +1,6 @@
 import { closeSync, readdirSync, readlinkSync } from "node:fs";
 import { exitProcess } from "@kvorum/base/exit-process";
-import { exitImmediately } from "@kvorum/server-core";
+import { exitImmediately } from "@kvorum/server";
 
 const LAST_STANDARD_STREAM = 2;
 

@@ -6,7 +6,7 @@
 
 import { messageOf, type Timers } from "@kvorum/base";
 import { unreferencedTimers } from "@kvorum/http2";
-import { allocatorTrimmer } from "@kvorum/server-core";
+import { allocatorTrimmer } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 
 const INTERVAL_MS = 2500;

@@ -8,7 +8,7 @@
 
 import { constants, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
-import { nodeOptions, processHeap, v8FlagValue } from "@kvorum/server-core";
+import { nodeOptions, processHeap, v8FlagValue } from "@kvorum/server";
 import { HeapLoad } from "./heap-load.ts";
 import type { V8Flag, V8Flags } from "./v8-flags.ts";
 

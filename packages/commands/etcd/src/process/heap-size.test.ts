@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cgroupMemoryLimit } from "@kvorum/server-core";
+import { cgroupMemoryLimit } from "@kvorum/server";
 import { missingHeapFlags } from "./heap-size.ts";
 
 const MIB = 2 ** 20;

@@ -9,7 +9,7 @@
 
 import { totalmem } from "node:os";
 import { isAbsolute } from "node:path";
-import { cgroupMemoryLimit, nodeOptions, v8FlagValue } from "@kvorum/server-core";
+import { cgroupMemoryLimit, nodeOptions, v8FlagValue } from "@kvorum/server";
 
 const MIB = 2 ** 20;
 /**

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics } from "node:v8";
 import { messageOf } from "@kvorum/base";
-import { allocatorTrimmer, processMemoryLimit } from "@kvorum/server-core";
+import { allocatorTrimmer, processMemoryLimit } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 import { loadCollector } from "./first-collection.ts";
 import type { V8Flags } from "./v8-flags.ts";

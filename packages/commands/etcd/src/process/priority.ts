@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { setPriority } from "node:os";
 import { messageOf } from "@kvorum/base";
 import { currentNiceness, isSetPriorityUnsafe } from "@kvorum/base/host";
-import { DEFAULT_NICENESS } from "@kvorum/server-core";
+import { DEFAULT_NICENESS } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 
 /**

@@ -9,7 +9,7 @@ import { readFileSync } from "node:fs";
 import type { Timers } from "@kvorum/base";
 import { currentNiceness, mayFilterKill } from "@kvorum/base/host";
 import { unreferencedTimers } from "@kvorum/http2";
-import { shortenTimeSlice } from "@kvorum/server-core";
+import { shortenTimeSlice } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 
 /**

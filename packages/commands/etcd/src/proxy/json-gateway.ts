@@ -12,7 +12,7 @@ import {
   HttpEndpoint,
   type HttpExchange,
   plainError,
-} from "@kvorum/server-core";
+} from "@kvorum/server";
 
 /** The default of gRPC servers. It keeps the memory for incomplete JSON bodies bounded. */
 const MAX_REQUEST_BYTES = 4 << 20;

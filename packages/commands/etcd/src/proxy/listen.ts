@@ -2,7 +2,7 @@
 
 import type { Clock, Timers } from "@kvorum/base";
 import type { Listen, ListenTls } from "@kvorum/proxy";
-import { ClientListener, createTls, parseServerUrl } from "@kvorum/server-core";
+import { ClientListener, createTls, parseServerUrl } from "@kvorum/server";
 
 const MAX_CONNECTIONS = 65_535;
 

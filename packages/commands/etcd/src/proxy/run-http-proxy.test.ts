@@ -5,7 +5,7 @@ import type { AddressInfo, Server } from "node:net";
 import { test } from "node:test";
 import { createServer as createTlsServer } from "node:tls";
 import { GrpcChannel, GrpcRoutes, Http2Server, systemClock } from "@kvorum/http2";
-import { decideStart } from "@kvorum/server-core";
+import { decideStart } from "@kvorum/server";
 import { Logger } from "@kvorum/telemetry";
 import { freePorts, OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { processEnvironment } from "../process/environment.ts";

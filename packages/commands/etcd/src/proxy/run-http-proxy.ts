@@ -2,7 +2,6 @@
 
 import type { IncomingMessage } from "node:http";
 import { resolve } from "node:path";
-import { resolveSrv } from "@kvorum/client";
 import type { TlsPaths } from "@kvorum/net";
 import { PeerRequestError } from "@kvorum/peer";
 import { type RunningProxy, startHttpProxy } from "@kvorum/proxy/http";
@@ -12,8 +11,9 @@ import {
   openClientListeners,
   registerProcessMetrics,
   type ServerConfig,
-} from "@kvorum/server-core";
+} from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
+import { resolveSrv } from "@kvorum/transport";
 
 /** @throws if the data directory, a certificate or a port cannot be used */
 export function startProxy(config: ServerConfig, log: Logger): Promise<RunningProxy> {

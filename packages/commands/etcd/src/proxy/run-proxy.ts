@@ -5,7 +5,7 @@ import { exitProcess } from "@kvorum/base/exit-process";
 import { referencedTimers, systemClock } from "@kvorum/http2";
 import { createPprof } from "@kvorum/pprof/handler";
 import { run, type ServeProfile } from "@kvorum/proxy";
-import { NodeExchange } from "@kvorum/server-core";
+import { NodeExchange } from "@kvorum/server";
 import type { SubcommandStreams } from "../subcommand.ts";
 import { jsonGateway } from "./json-gateway.ts";
 import { listening } from "./listen.ts";

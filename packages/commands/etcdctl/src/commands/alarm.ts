@@ -1,6 +1,6 @@
-import { maintenance } from "@kvorum/client";
 import { badArguments, type CommandCall } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import { maintenance } from "@kvorum/transport";
 import { alarmRendering } from "../render/alarm.ts";
 import { withClient } from "../session.ts";
 

@@ -1,6 +1,6 @@
-import { auth, ClientError } from "@kvorum/client";
 import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import { auth, ClientError } from "@kvorum/transport";
 import { withClient } from "../session.ts";
 
 const ROOT = "root";

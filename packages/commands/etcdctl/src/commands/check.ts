@@ -1,6 +1,5 @@
 import { randomBytes } from "node:crypto";
 import { messageOf, textToBytes } from "@kvorum/base";
-import { type Client, kv, maintenance } from "@kvorum/client";
 import {
   badFeature,
   type CommandCall,
@@ -9,6 +8,7 @@ import {
   ExitCode,
   invalidInput,
 } from "@kvorum/command-kit";
+import { type Client, kv, maintenance } from "@kvorum/transport";
 import { prefixRange } from "../key-range.ts";
 import { errorLines, LoadRecorder, perfLines, progressText } from "../load-report.ts";
 import { type Session, withSession } from "../session.ts";

@@ -1,5 +1,4 @@
 import { parseInt64 } from "@kvorum/base";
-import { kv } from "@kvorum/client";
 import {
   badArguments,
   type CommandCall,
@@ -8,6 +7,7 @@ import {
   ExitCode,
   parseOrFail,
 } from "@kvorum/command-kit";
+import { kv } from "@kvorum/transport";
 import { withClient } from "../session.ts";
 
 /** `compaction <revision>` */

@@ -1,6 +1,6 @@
 import { formatDuration } from "@kvorum/base";
-import { maintenance } from "@kvorum/client";
 import { type CommandCall, CommandError, ExitCode } from "@kvorum/command-kit";
+import { maintenance } from "@kvorum/transport";
 import { queryEach, withEndpoints } from "../each-endpoint.ts";
 
 /** `defrag`: defragments the endpoints sequentially, continuing if one fails. */

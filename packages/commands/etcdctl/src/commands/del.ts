@@ -1,5 +1,5 @@
-import { kv } from "@kvorum/client";
 import type { CommandCall } from "@kvorum/command-kit";
+import { kv } from "@kvorum/transport";
 import { deleteRequest } from "../operations.ts";
 import { delRendering } from "../render/kv.ts";
 import { withClient } from "../session.ts";

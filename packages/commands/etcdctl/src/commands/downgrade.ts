@@ -1,6 +1,6 @@
-import { maintenance } from "@kvorum/client";
 import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import { maintenance } from "@kvorum/transport";
 import { withClient } from "../session.ts";
 
 /** `downgrade validate <version>` */

@@ -1,6 +1,6 @@
 import { textToBytes } from "@kvorum/base";
-import { type Client, campaign, kv, LeaseSession, observeLeaders } from "@kvorum/client";
 import { badArguments, type CommandCall, CommandError, ExitCode } from "@kvorum/command-kit";
+import { type Client, campaign, kv, LeaseSession, observeLeaders } from "@kvorum/transport";
 import { interrupted, withInterruptibleSession } from "../interruption.ts";
 import { unlessLost } from "../lost-lease.ts";
 import { getRendering } from "../render/kv.ts";

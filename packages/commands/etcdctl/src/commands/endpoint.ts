@@ -1,6 +1,6 @@
 import { formatDuration, utf8ToBytes } from "@kvorum/base";
-import { kv, maintenance } from "@kvorum/client";
 import { type CommandCall, CommandError, callFailed, ExitCode } from "@kvorum/command-kit";
+import { kv, maintenance } from "@kvorum/transport";
 import { queryEach, withEndpoints } from "../each-endpoint.ts";
 import { alarmName } from "../render/alarm.ts";
 import {

@@ -1,6 +1,6 @@
-import { type Client, kv } from "@kvorum/client";
 import { badArguments, type CommandCall } from "@kvorum/command-kit";
 import type { Init, etcdserverpb as pb } from "@kvorum/proto";
+import { type Client, kv } from "@kvorum/transport";
 import { decodeLazyRange } from "../lazy-range.ts";
 import { rangeRequest } from "../operations.ts";
 import { getRendering } from "../render/kv.ts";

@@ -1,5 +1,4 @@
 import { parseInt64 } from "@kvorum/base";
-import { type Client, keepAliveOnce, keepAlive as keepLeaseAlive, lease } from "@kvorum/client";
 import {
   badArguments,
   type CommandCall,
@@ -9,6 +8,7 @@ import {
   ExitCode,
   parseOrFail,
 } from "@kvorum/command-kit";
+import { type Client, keepAliveOnce, keepAlive as keepLeaseAlive, lease } from "@kvorum/transport";
 import { leaseHex } from "../render/header.ts";
 import {
   grantRendering,

@@ -1,5 +1,4 @@
 import { textToBytes } from "@kvorum/base";
-import { acquireLock, type HeldLock, kv, LeaseSession } from "@kvorum/client";
 import {
   badArguments,
   type ChildResult,
@@ -8,6 +7,7 @@ import {
   ExitCode,
   logLine,
 } from "@kvorum/command-kit";
+import { acquireLock, type HeldLock, kv, LeaseSession } from "@kvorum/transport";
 import { childProblem } from "../child.ts";
 import { interrupted, withInterruptibleSession } from "../interruption.ts";
 import { runLocked } from "../locked-command.ts";

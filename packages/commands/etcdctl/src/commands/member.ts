@@ -1,7 +1,7 @@
 import { parseUint64 } from "@kvorum/base";
-import { cluster } from "@kvorum/client";
 import { badArguments, badFeature, type CommandCall, parseOrFail } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import { cluster } from "@kvorum/transport";
 import { checkMemberUrls } from "../member-urls.ts";
 import { memberChangeRendering, memberListRendering } from "../render/member.ts";
 import { withClient } from "../session.ts";

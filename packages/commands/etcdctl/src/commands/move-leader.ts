@@ -1,7 +1,7 @@
 import { parseUint64 } from "@kvorum/base";
-import { maintenance } from "@kvorum/client";
 import { badArguments, type CommandCall, messageRendering, parseOrFail } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import { maintenance } from "@kvorum/transport";
 import { withSession } from "../session.ts";
 
 /**

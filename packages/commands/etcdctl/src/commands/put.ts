@@ -1,5 +1,5 @@
-import { kv } from "@kvorum/client";
 import type { CommandCall } from "@kvorum/command-kit";
+import { kv } from "@kvorum/transport";
 import { putRequest } from "../operations.ts";
 import { putRendering } from "../render/kv.ts";
 import { withClient } from "../session.ts";

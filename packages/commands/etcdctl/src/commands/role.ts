@@ -1,7 +1,7 @@
 import { concatBytes, quoteText, textToBytes, utf8ToBytes } from "@kvorum/base";
-import { auth } from "@kvorum/client";
 import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { authpb, etcdserverpb as pb } from "@kvorum/proto";
+import { auth } from "@kvorum/transport";
 import { changeAuth } from "../auth-change.ts";
 import { type KeyRange, prefixRange, rangeFrom } from "../key-range.ts";
 import { headerFields } from "../render/header.ts";

@@ -1,5 +1,4 @@
 import { formatDuration } from "@kvorum/base";
-import { maintenance } from "@kvorum/client";
 import {
   badArguments,
   type CommandCall,
@@ -10,6 +9,7 @@ import {
   type LogEntry,
   logLine,
 } from "@kvorum/command-kit";
+import { maintenance } from "@kvorum/transport";
 import { type Session, withSession } from "../session.ts";
 import { SnapshotFile } from "../snapshot-file.ts";
 

@@ -1,6 +1,6 @@
 import { fstatSync } from "node:fs";
-import { kv } from "@kvorum/client";
 import { badArguments, type CommandCall, usageText } from "@kvorum/command-kit";
+import { kv } from "@kvorum/transport";
 import { txnRendering } from "../render/kv.ts";
 import { withClient } from "../session.ts";
 import { readTransaction } from "../txn-script.ts";

@@ -1,6 +1,6 @@
-import { auth } from "@kvorum/client";
 import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import { auth } from "@kvorum/transport";
 import { changeAuth } from "../auth-change.ts";
 import { doneRendering } from "../render/header.ts";
 import { roleRendering } from "../render/role.ts";

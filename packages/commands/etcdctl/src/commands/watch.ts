@@ -1,5 +1,4 @@
 import { quoteBytes, textToBytes } from "@kvorum/base";
-import { ClientError, type Watch, WatchConnection, type WatchRequest } from "@kvorum/client";
 import {
   badArguments,
   type CommandCall,
@@ -10,6 +9,7 @@ import {
   invalidInput,
 } from "@kvorum/command-kit";
 import { errorTable, type etcdserverpb as pb } from "@kvorum/proto";
+import { ClientError, type Watch, WatchConnection, type WatchRequest } from "@kvorum/transport";
 import { childEnvironment, childProblem } from "../child.ts";
 import { watchFlags } from "../flag-specs.ts";
 import { prefixRange } from "../key-range.ts";

@@ -1,8 +1,8 @@
 /** Builds a session (cluster client and output format) from the global options. */
 
-import { findEndpoints } from "@kvorum/client";
 import type { Terminal } from "@kvorum/command-kit";
 import { defaultCas, type TlsCredentials, TlsInputError, watchTlsFiles } from "@kvorum/net";
+import { findEndpoints } from "@kvorum/transport";
 import { ExitCode, Failure, keyFailure, plainFailure } from "./failures.ts";
 import { ClusterError, DeadlineError, HttpClient } from "./http-client.ts";
 import type { Options } from "./options.ts";

@@ -1,8 +1,8 @@
 /** Finds the endpoints of the members behind a proxy, in a static list or in DNS. */
 
 import type { Timers } from "@kvorum/base";
-import { findEndpoints, pause, type ResolveSrv } from "@kvorum/client";
 import type { Logger } from "@kvorum/telemetry";
+import { findEndpoints, pause, type ResolveSrv } from "@kvorum/transport";
 import { SRV_REFRESH_MS } from "../limits.ts";
 import { secureEndpoints } from "./secure-endpoints.ts";
 

@@ -3,9 +3,9 @@
  * endpoints that serve TLS with a trusted certificate for the discovery domain.
  */
 
-import { addressText, parseEndpoint } from "@kvorum/client";
 import { connectTls, defaultCas, type TlsSettings } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
+import { addressText, parseEndpoint } from "@kvorum/transport";
 
 const PROBE_TIMEOUT_MS = 5000;
 

@@ -1,7 +1,7 @@
 /** Health checks for the cluster and for the proxy itself. See docs/spec/proxies.md 2.1. */
 
 import { utf8ToBytes } from "@kvorum/base";
-import { type Client, ClientError, kv, WatchConnection } from "@kvorum/client";
+import { type Client, ClientError, kv, WatchConnection } from "@kvorum/transport";
 
 export interface Health {
   readonly health: "true" | "false";

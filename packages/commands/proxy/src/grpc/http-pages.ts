@@ -2,10 +2,10 @@
 
 import { createServer, type Server } from "node:http";
 import { messageOf, utf8ToBytes } from "@kvorum/base";
-import { type Client, endpointUrl, type ReadTls, usesTls } from "@kvorum/client";
 import type { HttpHandler } from "@kvorum/http2";
 import { HttpClient } from "@kvorum/net";
 import { EXPOSITION_CONTENT_TYPE, type MetricsRegistry } from "@kvorum/telemetry";
+import { type Client, endpointUrl, type ReadTls, usesTls } from "@kvorum/transport";
 import { serveRequests } from "../half-closed.ts";
 import { checkCluster, checkProxy, type Health } from "./health.ts";
 

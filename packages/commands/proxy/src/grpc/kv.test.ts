@@ -3,9 +3,9 @@ import { createServer } from "node:net";
 import { test } from "node:test";
 import { bytesToUtf8, SeededRandom, utf8ToBytes } from "@kvorum/base";
 import { FakeTime, testSeeds } from "@kvorum/base/testing";
-import { auth, kv, lease } from "@kvorum/client";
 import { GrpcChannel, GrpcRoutes, Http2Server } from "@kvorum/http2";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import { auth, kv, lease } from "@kvorum/transport";
 import { CACHED_RESPONSE_MS } from "../limits.ts";
 import { connect, startProxy } from "../testing/running-proxy.ts";
 

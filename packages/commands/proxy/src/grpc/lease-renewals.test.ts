@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { FakeTime } from "@kvorum/base/testing";
-import { type Client, ClientError } from "@kvorum/client";
+import { type Client, ClientError } from "@kvorum/transport";
 import { LeaseRenewals } from "./lease-renewals.ts";
 
 /** Waits long enough for a stream to close, and for any immediate retries to run. */

@@ -5,8 +5,8 @@
  */
 
 import { bytesToUtf8, type Timers, utf8ToBytes } from "@kvorum/base";
-import { type Client, ClientError, kv, LeaseSession, pause } from "@kvorum/client";
 import type { Logger } from "@kvorum/telemetry";
+import { type Client, ClientError, kv, LeaseSession, pause } from "@kvorum/transport";
 import type { Namespace } from "./namespace.ts";
 
 export interface ProxyRecord {

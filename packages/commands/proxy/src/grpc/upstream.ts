@@ -1,9 +1,9 @@
 /** Forwards calls to the cluster as raw bytes, on behalf of the calling client. */
 
 import { messageOf } from "@kvorum/base";
-import { type Client, ClientError, type Method } from "@kvorum/client";
 import type { CallContext, StreamCall, UnaryCall } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
+import { type Client, ClientError, type Method } from "@kvorum/transport";
 import { OWN_CALL_TIMEOUT_MS } from "../limits.ts";
 import { CallSignal } from "./call-signal.ts";
 

@@ -4,10 +4,10 @@
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import { referencedTimers } from "@kvorum/client";
 import type { TlsPaths, TlsSettings } from "@kvorum/net";
 import { HttpClient } from "@kvorum/net";
 import { EXPOSITION_CONTENT_TYPE, type Logger, MetricsRegistry } from "@kvorum/telemetry";
+import { referencedTimers } from "@kvorum/transport";
 import { serveRequests } from "../half-closed.ts";
 import { healthMonitor } from "../health-monitor.ts";
 import type { CertificateExpiries } from "../listening-port.ts";

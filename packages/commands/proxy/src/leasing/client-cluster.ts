@@ -1,5 +1,7 @@
 /** Implements LeasingCluster on top of a Client, with keys in the proxy's namespace. */
 
+import type { CallContext } from "@kvorum/http2";
+import type { Init } from "@kvorum/proto";
 import {
   type Client,
   ClientError,
@@ -8,9 +10,7 @@ import {
   type Method,
   WatchConnection,
   type WatchResponse,
-} from "@kvorum/client";
-import type { CallContext } from "@kvorum/http2";
-import type { Init } from "@kvorum/proto";
+} from "@kvorum/transport";
 import type { KeyRange } from "../grpc/key-range.ts";
 import type { ClusterKv } from "../grpc/kv-service.ts";
 import type { Namespace } from "../grpc/namespace.ts";

@@ -1,8 +1,8 @@
 /** The cluster operations that the leasing layer needs. */
 
-import { kv, type Method, type WatchResponse } from "@kvorum/client";
 import type { CallContext } from "@kvorum/http2";
 import type { Init } from "@kvorum/proto";
+import { kv, type Method, type WatchResponse } from "@kvorum/transport";
 import type { KeyRange } from "../grpc/key-range.ts";
 
 /**

@@ -7,9 +7,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToUtf8, type Clock, SeededRandom } from "@kvorum/base";
 import { FakeTime, seedSetting, testSeeds } from "@kvorum/base/testing";
-import { ClientError, kv } from "@kvorum/client";
 import { type Init, etcdserverpb as pb } from "@kvorum/proto";
 import { Logger } from "@kvorum/telemetry";
+import { ClientError, kv } from "@kvorum/transport";
 import { LeasingKv } from "./leasing-kv.ts";
 import {
   callWithoutTimeout,

@@ -5,10 +5,10 @@
  */
 
 import { bytesToLatin1, type Clock, concatBytes, EMPTY_BYTES, type Timers } from "@kvorum/base";
-import { ClientError, kv } from "@kvorum/client";
 import type { CallContext, UnaryCall } from "@kvorum/http2";
 import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import type { Logger } from "@kvorum/telemetry";
+import { ClientError, kv } from "@kvorum/transport";
 import type { KvService } from "../grpc/kv-service.ts";
 import { tokenOf } from "../grpc/upstream.ts";
 import { changesOf, type WrittenKeys, writtenKeys } from "./key-changes.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
-import { ClientError } from "@kvorum/client";
 import { Logger } from "@kvorum/telemetry";
+import { ClientError } from "@kvorum/transport";
 import { OWNER_LEASE_SECONDS, OWNER_RETRY_MS } from "../limits.ts";
 import { OwnerSession } from "./owner-session.ts";
 

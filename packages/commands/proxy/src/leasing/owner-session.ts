@@ -6,8 +6,8 @@
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
-import { ClientError } from "@kvorum/client";
 import type { Logger } from "@kvorum/telemetry";
+import { ClientError } from "@kvorum/transport";
 import { OWNER_LEASE_SECONDS, OWNER_RETRY_MS } from "../limits.ts";
 import type { LeasingCluster } from "./leasing-cluster.ts";
 

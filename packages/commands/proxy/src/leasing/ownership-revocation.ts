@@ -4,8 +4,8 @@
  */
 
 import { backoff, type Timers } from "@kvorum/base";
-import { kv } from "@kvorum/client";
 import type { CallContext } from "@kvorum/http2";
+import { kv } from "@kvorum/transport";
 import type { Interval } from "../grpc/key-range.ts";
 import { MAX_OPERATIONS, MAX_RELEASE_WAIT_MS, MIN_RELEASE_WAIT_MS } from "../limits.ts";
 import type { WrittenKeys } from "./key-changes.ts";

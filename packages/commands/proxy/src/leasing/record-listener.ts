@@ -5,9 +5,9 @@
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
-import { ClientError, type WatchResponse } from "@kvorum/client";
 import type { mvccpb } from "@kvorum/proto";
 import type { Logger } from "@kvorum/telemetry";
+import { ClientError, type WatchResponse } from "@kvorum/transport";
 import type { KeyRange } from "../grpc/key-range.ts";
 import { OWNER_PULSE_MS, OWNER_RETRY_MS } from "../limits.ts";
 import type { LeasingCluster, RecordWatch } from "./leasing-cluster.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Timers } from "@kvorum/base";
-import { ClientError } from "@kvorum/client";
+import { ClientError } from "@kvorum/transport";
 import { MAX_OPERATIONS, OWNER_RETRY_MS } from "../limits.ts";
 
 type OwnRecord = readonly [name: string, createRevision: number];

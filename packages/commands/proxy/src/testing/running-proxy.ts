@@ -1,9 +1,9 @@
 /** Runs a gRPC proxy in the test process, on an ephemeral port. */
 
 import { createServer, type Server } from "node:net";
-import { Client, grpcConnector } from "@kvorum/client";
 import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import { Logger } from "@kvorum/telemetry";
+import { Client, grpcConnector } from "@kvorum/transport";
 import { GrpcProxy, type GrpcProxyOptions } from "../grpc-proxy.ts";
 
 const CALL_MS = 30_000;

@@ -1,5 +1,5 @@
-import type { Watch, WatchResponse } from "@kvorum/client";
 import { mvccpb, etcdserverpb as pb } from "@kvorum/proto";
+import type { Watch, WatchResponse } from "@kvorum/transport";
 
 /** A fake upstream watch whose responses the test supplies. */
 export class ScriptedWatch implements Watch {

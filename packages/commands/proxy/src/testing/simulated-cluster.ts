@@ -4,9 +4,14 @@
  */
 
 import { type SeededRandom, type Timers, utf8ToBytes } from "@kvorum/base";
-import { CallFailure, type CallMetadata, type Channel, type ChannelStream } from "@kvorum/client";
 import { GrpcStatus, etcdserverpb as pb, RequestError } from "@kvorum/proto";
 import { RecordedCall, ServedMemberAlone } from "@kvorum/testkit/memory-member";
+import {
+  CallFailure,
+  type CallMetadata,
+  type Channel,
+  type ChannelStream,
+} from "@kvorum/transport";
 
 export const WATCH = "/etcdserverpb.Watch/Watch";
 const COMPACT = "/etcdserverpb.KV/Compact";

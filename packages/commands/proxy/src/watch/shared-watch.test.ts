@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { WatchResponse } from "@kvorum/client";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import type { WatchResponse } from "@kvorum/transport";
 import { ScriptedWatch } from "../testing/scripted-watch.ts";
 import type { EventView } from "./event-view.ts";
 import { SharedWatch, type SharedWatcher } from "./shared-watch.ts";

@@ -7,7 +7,7 @@
  * because a watch on an idle cluster resumes at the next revision.
  */
 
-import { eventsOf, type Watch, type WatchResponse } from "@kvorum/client";
+import { eventsOf, type Watch, type WatchResponse } from "@kvorum/transport";
 
 export class UpstreamWatch implements Watch {
   readonly #open: (startRevision: number) => Watch;

@@ -11,9 +11,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToUtf8, SeededRandom, utf8ToBytes } from "@kvorum/base";
 import { FakeTime, searchSeeds, seedSetting, settled } from "@kvorum/base/testing";
-import { Client } from "@kvorum/client";
 import { GrpcRoutes } from "@kvorum/http2";
 import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
+import { Client } from "@kvorum/transport";
 import { Namespace } from "../grpc/namespace.ts";
 import { RenewedTokens } from "../grpc/renewed-tokens.ts";
 import {

@@ -4,7 +4,6 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { decodeTextFile, messageOf } from "@kvorum/base";
-import type { Client } from "@kvorum/client";
 import { badArguments, CommandError, count, ExitCode } from "@kvorum/command-kit";
 import {
   commandLine,
@@ -14,6 +13,7 @@ import {
   suggest,
 } from "@kvorum/feature-kit/command";
 import { DIFFERS_EXIT_CODE } from "@kvorum/feature-kit/command-flags";
+import type { Client } from "@kvorum/transport";
 import type { AccessState } from "../model.ts";
 import { parseAccessFile } from "../parse-file.ts";
 import { planAccess, type Step } from "../plan.ts";

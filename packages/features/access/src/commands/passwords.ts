@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { decodeTextFile, GrpcStatus, messageOf } from "@kvorum/base";
-import { auth, type Client, ClientError } from "@kvorum/client";
+import { auth, type Client, ClientError } from "@kvorum/transport";
 import type { AccessState, User } from "../model.ts";
 
 /** bcrypt's limit. */

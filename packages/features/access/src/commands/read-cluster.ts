@@ -2,10 +2,10 @@
 
 import { GrpcStatus } from "@kvorum/base";
 import { DEFAULT_LISTING_PREFIX } from "@kvorum/catalog";
-import { auth, type Client, ClientError } from "@kvorum/client";
 import { adminMethod, RECORD_ROLES } from "@kvorum/feature-kit/command";
 import type { Etcd } from "@kvorum/library";
 import { readCheckers } from "@kvorum/library/catalog";
+import { auth, type Client, ClientError } from "@kvorum/transport";
 import { CERTIFICATE_USERS_CALL } from "../extension.ts";
 import { ACCESS_NAMES, type AccessState, permissionsOf, ROOT, type User } from "../model.ts";
 

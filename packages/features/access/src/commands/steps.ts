@@ -1,6 +1,6 @@
 /** Describes and carries out the steps of a plan. */
 
-import { auth, type Client } from "@kvorum/client";
+import { auth, type Client } from "@kvorum/transport";
 import { rangeFields } from "../format-file.ts";
 import { ACCESS_NAMES } from "../model.ts";
 import type { Step } from "../plan.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Principal } from "@kvorum/server-core/extension";
+import type { Principal } from "@kvorum/server/extension";
 import { AuditEvent, type Operation, type Verb } from "../event.ts";
 import { parsePolicy } from "./parse-policy.ts";
 

@@ -6,7 +6,7 @@
 import { bytesToLatin1, EMPTY_BYTES } from "@kvorum/base";
 import type { AppliedListener } from "@kvorum/member";
 import { GrpcStatus, raftpb, v2pb } from "@kvorum/proto";
-import { SYSTEM_PRINCIPAL } from "@kvorum/server-core/extension";
+import { SYSTEM_PRINCIPAL } from "@kvorum/server/extension";
 import {
   ACCOUNTS_ROOT,
   type ApplyOutcome,

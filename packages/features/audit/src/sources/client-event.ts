@@ -1,7 +1,7 @@
 /** Code shared by the audit events of all client requests. */
 
 import { GrpcStatus } from "@kvorum/proto";
-import type { InterceptedRequest } from "@kvorum/server-core/extension";
+import type { InterceptedRequest } from "@kvorum/server/extension";
 import { AuditEvent, type Verb } from "../event.ts";
 
 export const UNAVAILABLE_MESSAGE = "etcdserver: the audit log cannot be written";

@@ -3,7 +3,7 @@
 import type { Clock } from "@kvorum/base";
 import type { HttpAuditor, HttpSender } from "@kvorum/feature-kit";
 import { GrpcStatus } from "@kvorum/proto";
-import { parseTarget } from "@kvorum/server-core/extension";
+import { parseTarget } from "@kvorum/server/extension";
 import type { Auditor } from "../auditor.ts";
 import { AuditEvent, type Verb } from "../event.ts";
 import { basicUser, statusOfHttp } from "./client-event.ts";

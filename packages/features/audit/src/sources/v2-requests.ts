@@ -13,7 +13,7 @@ import {
   parseTarget,
   pathBytesOf,
   type RequestObserver,
-} from "@kvorum/server-core/extension";
+} from "@kvorum/server/extension";
 import type { ByteText } from "@kvorum/store";
 import type { Auditor } from "../auditor.ts";
 import type { AuditEvent } from "../event.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { errorTable, GrpcStatus } from "@kvorum/proto";
-import type { RequestObserver } from "@kvorum/server-core/extension";
+import type { RequestObserver } from "@kvorum/server/extension";
 import type { Auditor } from "../auditor.ts";
 import type { AuditEvent } from "../event.ts";
 import { Policy } from "../policy/policy.ts";

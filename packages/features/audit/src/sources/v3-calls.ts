@@ -7,7 +7,7 @@ import type {
   RequestObserver,
   RequestOutcome,
   SettledProposal,
-} from "@kvorum/server-core/extension";
+} from "@kvorum/server/extension";
 import type { Auditor } from "../auditor.ts";
 import type { AuditEvent } from "../event.ts";
 import { clientEvent, UNAVAILABLE_MESSAGE } from "./client-event.ts";

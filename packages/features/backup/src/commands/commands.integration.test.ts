@@ -12,7 +12,6 @@ import { join, relative } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gunzipSync } from "node:zlib";
-import { kv, lease as leaseCalls } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import {
   Cluster,
@@ -23,6 +22,7 @@ import {
   skipWithout,
   TemporaryDirectory,
 } from "@kvorum/testkit";
+import { kv, lease as leaseCalls } from "@kvorum/transport";
 import { withWrongHash } from "../testing/wrong-hash.ts";
 import {
   backup,

@@ -22,7 +22,6 @@ import {
 import { Seaweed } from "@kvorum/archive/testing";
 import { SeededRandom } from "@kvorum/base";
 import { testSeed } from "@kvorum/base/testing";
-import { kv } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import {
   Cluster,
@@ -35,6 +34,7 @@ import {
   skipWithout,
   TemporaryDirectory,
 } from "@kvorum/testkit";
+import { kv } from "@kvorum/transport";
 import {
   backup,
   backupJson,

@@ -1,9 +1,9 @@
 /** Calls the backup extension of a running member. */
 
 import { GrpcStatus } from "@kvorum/base";
-import { type CallOptions, ClientError, type Method } from "@kvorum/client";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
+import { type CallOptions, ClientError, type Method } from "@kvorum/transport";
 
 /** Tries the endpoints in order, because backups may be disabled on some members. */
 export async function callMember<Response>(

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kv, maintenance } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import { kvorumServer, MemberProcess, TemporaryDirectory } from "@kvorum/testkit";
+import { kv, maintenance } from "@kvorum/transport";
 import { startRestored, waitForRevision } from "./testing/backup-commands.ts";
 
 const QUOTA_BYTES = 8 << 20;

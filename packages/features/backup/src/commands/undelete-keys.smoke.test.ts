@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kv } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import { kvorumServer, MemberProcess } from "@kvorum/testkit";
+import { kv } from "@kvorum/transport";
 import { compareKeys, type Step, writeSteps } from "./undelete-keys.ts";
 
 test("undelete stays within the transaction limits, and never overwrites a concurrent write", async (t) => {

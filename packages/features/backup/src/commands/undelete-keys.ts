@@ -4,7 +4,6 @@
  */
 
 import { concatBytes, equalBytes } from "@kvorum/base";
-import type { Client } from "@kvorum/client";
 import { ofKey, ofPrefix } from "@kvorum/feature-kit";
 import {
   hasLease,
@@ -16,6 +15,7 @@ import {
   writeGuarded,
 } from "@kvorum/feature-kit/command";
 import type { mvccpb } from "@kvorum/proto";
+import type { Client } from "@kvorum/transport";
 
 /** Well within etcd's default request limit of 1.5 MiB. */
 const TXN_BYTES = 1 << 20;

@@ -1,9 +1,9 @@
 /** Plans an undelete, writes the plan and prints both. */
 
 import { bytesToText } from "@kvorum/base";
-import type { Client } from "@kvorum/client";
 import { count, ExitCode } from "@kvorum/command-kit";
 import type { PastReader, Session } from "@kvorum/feature-kit/command";
+import type { Client } from "@kvorum/transport";
 import {
   type Action,
   compareKeys,

@@ -6,7 +6,6 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
-import { kv } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import {
   kvorumServer,
@@ -17,6 +16,7 @@ import {
   TemporaryDirectory,
 } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
+import { kv } from "@kvorum/transport";
 import { backup, backupJson, waitForRevision } from "./testing/backup-commands.ts";
 
 const FIXTURE_KEY = join(repositoryRoot, "packages/features/backup/fixtures/v1/identity.txt");

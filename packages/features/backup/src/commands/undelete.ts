@@ -10,12 +10,12 @@ import {
   withState,
 } from "@kvorum/archive";
 import { messageOf, textToBytes } from "@kvorum/base";
-import { type Client, ClientError, kv } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { defineRun, type PastReader, type Session } from "@kvorum/feature-kit/command";
 import { wrapExpectedError } from "@kvorum/offline";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import type { Store } from "@kvorum/store";
+import { type Client, ClientError, kv } from "@kvorum/transport";
 import { snapshotPath, withSnapshotSource } from "./restore/snapshot-source.ts";
 import { readTarget } from "./target.ts";
 import { type Past, Undelete } from "./undelete-plan.ts";

@@ -5,7 +5,7 @@
 
 import { join, resolve } from "node:path";
 import { FeatureAssertionError } from "@kvorum/base";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { counter, createMetrics } from "@kvorum/telemetry";
 import type { BackupProcess } from "../writer/child-process.ts";
 import type {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { DEFAULT_S3_SETTINGS } from "@kvorum/archive/settings";
 import { parseSize } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { MetricsRegistry } from "@kvorum/telemetry";
 import { decide } from "@kvorum/testkit/features";
 import type { ArchiverCalls, BackupSettings } from "../writer/protocol.ts";

@@ -2,8 +2,8 @@
 
 import { type ChainSummary, endpointOrigin } from "@kvorum/archive/settings";
 import { messageOf, parseSize } from "@kvorum/base";
-import { pause } from "@kvorum/client";
-import type { ExtensionHost, MemberReport } from "@kvorum/server-core/extension";
+import type { ExtensionHost, MemberReport } from "@kvorum/server/extension";
+import { pause } from "@kvorum/transport";
 import type { ArchiverStatus, BackupSettings } from "../writer/protocol.ts";
 import {
   type BackupState,

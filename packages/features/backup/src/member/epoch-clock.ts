@@ -9,7 +9,7 @@ import {
   MAX_CLOCK_DIFFERENCE_MS,
   MEMBER_LAG_MS,
 } from "@kvorum/archive/settings";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 
 type Host = Pick<ExtensionHost, "clock" | "replica">;
 

@@ -1,4 +1,4 @@
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { type Flags, flags, validate } from "./flags.ts";
 
 /** Continuous backup to a directory or S3. See docs/operate/backup.md. */

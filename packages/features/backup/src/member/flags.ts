@@ -1,5 +1,5 @@
 import { parseSize } from "@kvorum/base";
-import { type ExtensionSettings, flag } from "@kvorum/server-core/extension";
+import { type ExtensionSettings, flag } from "@kvorum/server/extension";
 
 const GROUP = "Continuous backup";
 const HOUR_MS = 3_600_000;

@@ -2,7 +2,7 @@
 
 import { assert } from "@kvorum/base";
 import type { StreamedDatabase } from "@kvorum/member";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import type { MemberCalls } from "../writer/protocol.ts";
 import type { EpochClock } from "./epoch-clock.ts";
 import { SNAPSHOT_READ_BYTES, SNAPSHOT_READ_MS, V2_NODES_PER_READ } from "./limits.ts";

@@ -1,5 +1,5 @@
 import { isPlainApiEnabled, PLAIN_API_GROUP, plainApiFlags } from "@kvorum/feature-kit";
-import { type Extension, flag } from "@kvorum/server-core/extension";
+import { type Extension, flag } from "@kvorum/server/extension";
 import { start } from "./start.ts";
 
 // biome-ignore format: one line per flag

@@ -1,4 +1,4 @@
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { Site } from "./site.ts";
 
 const PREFIX = "/console/";

@@ -1,8 +1,8 @@
 /** Errors as Consul sends them: a status and one line of plain text. */
 
 import { CatalogError } from "@kvorum/catalog";
-import { ClientError } from "@kvorum/client";
 import { Problem, problemOfCall } from "@kvorum/feature-kit";
+import { ClientError } from "@kvorum/transport";
 import { MAX_KV_LIST_BYTES } from "./limits.ts";
 
 export function httpError(status: number, message: string): Problem {

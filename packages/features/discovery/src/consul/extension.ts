@@ -1,4 +1,4 @@
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { type Flags, flags } from "./flags.ts";
 
 /** The part of Consul's HTTP API that service discovery clients use. See docs/service-discovery/consul.md. */

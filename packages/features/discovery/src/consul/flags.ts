@@ -1,4 +1,4 @@
-import { flag } from "@kvorum/server-core/extension";
+import { flag } from "@kvorum/server/extension";
 import { layoutFlags } from "../member/flags.ts";
 
 const GROUP = "Consul API";

@@ -1,4 +1,4 @@
-import { SharedKey } from "@kvorum/server-core/extension";
+import { SharedKey } from "@kvorum/server/extension";
 
 /** The route table of the Consul API, for the permission test. */
 export const CONSUL_ROUTES = new SharedKey<{ method: string; path: string }>("Consul route");

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "@kvorum/base/testing";
-import { lease } from "@kvorum/client";
 import { clusterFlags, startTestMember } from "@kvorum/testkit/features";
+import { lease } from "@kvorum/transport";
 import { startWithConsul } from "./testing/consul-member.ts";
 
 type Member = Awaited<ReturnType<typeof startWithConsul>>;

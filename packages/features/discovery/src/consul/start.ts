@@ -1,6 +1,6 @@
 import { Dispatcher } from "@kvorum/feature-kit";
 import { localClient } from "@kvorum/feature-kit/local-client";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { counter, createMetrics, gauge } from "@kvorum/telemetry";
 import { keepFailedHosts } from "../member/failed-hosts/keeper.ts";
 import { declareListenerPort } from "../member/listener-ports.ts";

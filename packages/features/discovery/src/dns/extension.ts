@@ -1,5 +1,5 @@
 import { ValueError } from "@kvorum/base";
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { dnsFlags, type Flags, flags } from "./flags.ts";
 import { parseSettings } from "./settings.ts";
 

@@ -3,7 +3,7 @@
 import { isIP } from "node:net";
 import { ValueError } from "@kvorum/base";
 import { type HostPort, parseAddress } from "@kvorum/catalog/settings";
-import type { ExtensionSettings } from "@kvorum/server-core/extension";
+import type { ExtensionSettings } from "@kvorum/server/extension";
 import type { Flags } from "./flags.ts";
 import { MAX_UDP_BYTES, MIN_UDP_BYTES } from "./limits.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { SkydnsFeed } from "./skydns-feed.ts";
 import { SkydnsZone } from "./zones/skydns-zone.ts";
 

@@ -10,7 +10,7 @@ import {
 } from "@kvorum/catalog";
 import { localClient } from "@kvorum/feature-kit/local-client";
 import { CatalogFollower } from "@kvorum/library/catalog";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { SKYDNS_LABEL_BYTES } from "./limits.ts";
 import type { SkydnsZone } from "./zones/skydns-zone.ts";
 

@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { type ExtensionHost, processHeap, type ServerConfig } from "@kvorum/server-core/extension";
+import { type ExtensionHost, processHeap, type ServerConfig } from "@kvorum/server/extension";
 import { counter, createMetrics, gauge } from "@kvorum/telemetry";
 import { declareListenerPort } from "../member/listener-ports.ts";
 import { sharedCatalog } from "../member/shared-catalog.ts";

@@ -7,7 +7,7 @@ import {
   refersToSecrets,
   secretsKey,
 } from "@kvorum/catalog";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 
 /** The decoded copy of each redacted check. Probes cache their TLS context by check object. */
 const cache = new WeakMap<Check, { readonly revision: number; readonly check: Check | null }>();

@@ -1,5 +1,5 @@
 import { layoutProblem } from "@kvorum/catalog/settings";
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { AllowList } from "../probing/allow-list.ts";
 import { type Flags, flags, layoutOf } from "./flags.ts";
 

@@ -3,7 +3,7 @@ import {
   DEFAULT_DATACENTER,
   DEFAULT_LISTING_PREFIX,
 } from "@kvorum/catalog/settings";
-import { type ExtensionSettings, flag } from "@kvorum/server-core/extension";
+import { type ExtensionSettings, flag } from "@kvorum/server/extension";
 
 const GROUP = "Service discovery";
 

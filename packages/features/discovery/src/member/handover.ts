@@ -8,7 +8,7 @@ import {
   isNetworkCheck,
   type NetworkCheck,
 } from "@kvorum/catalog";
-import { pause } from "@kvorum/client";
+import { pause } from "@kvorum/transport";
 
 const RESIGNATION_MS = 60_000;
 const SAMPLE_INTERVAL_MS = 1000;

@@ -12,10 +12,10 @@ import {
   SERVICES_PREFIX,
   savedDrainKey,
 } from "@kvorum/catalog";
-import { pause } from "@kvorum/client";
 import type { Etcd, Operation } from "@kvorum/library";
 import { tryDecode } from "@kvorum/library/catalog";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { pause } from "@kvorum/transport";
 
 const SWEEP_INTERVAL_MS = 3_600_000;
 

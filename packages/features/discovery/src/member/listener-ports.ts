@@ -1,6 +1,6 @@
 /** The ports of other extensions' listeners, which the probe allow list treats as member ports. */
 
-import { type ExtensionHost, SharedKey } from "@kvorum/server-core/extension";
+import { type ExtensionHost, SharedKey } from "@kvorum/server/extension";
 
 const LISTENER_PORT = new SharedKey<number>("listener port");
 

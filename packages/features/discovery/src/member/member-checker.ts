@@ -16,10 +16,10 @@ import {
   isNetworkCheck,
   type ProbedCheck,
 } from "@kvorum/catalog";
-import { pause } from "@kvorum/client";
 import { localClient } from "@kvorum/feature-kit/local-client";
 import type { Etcd, Lease } from "@kvorum/library";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { pause } from "@kvorum/transport";
 import { AllowList } from "../probing/allow-list.ts";
 import { writeHealth } from "../probing/health-writer.ts";
 import { probeNetwork } from "../probing/network-probe.ts";

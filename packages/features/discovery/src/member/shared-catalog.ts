@@ -2,7 +2,7 @@ import { FeatureAssertionError } from "@kvorum/base";
 import { CatalogView, memoryLimits } from "@kvorum/catalog";
 import { localClient } from "@kvorum/feature-kit/local-client";
 import { CatalogFollower } from "@kvorum/library/catalog";
-import { type ExtensionHost, processHeap, SharedKey } from "@kvorum/server-core/extension";
+import { type ExtensionHost, processHeap, SharedKey } from "@kvorum/server/extension";
 import { type LayoutFlags, layoutOf } from "./flags.ts";
 
 const FOLLOWER = new SharedKey<{ follower: CatalogFollower; stopping: AbortSignal }>(

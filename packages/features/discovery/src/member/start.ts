@@ -1,5 +1,5 @@
 import { addApiFeature } from "@kvorum/feature-kit";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { catalogFeature } from "./api/feature.ts";
 import { keepFailedHosts } from "./failed-hosts/keeper.ts";
 import type { Flags } from "./flags.ts";

@@ -3,7 +3,7 @@ import { type TestContext, test } from "node:test";
 import { until } from "@kvorum/base/testing";
 import { CatalogView, DEFAULT_LAYOUT, parseDefinition } from "@kvorum/catalog";
 import { CatalogFollower, CatalogWriter } from "@kvorum/library/catalog";
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { startTestMember } from "@kvorum/testkit/features";
 import { catalog } from "./extension.ts";
 import { type LayoutFlags, layoutFlags } from "./flags.ts";

@@ -1,7 +1,7 @@
 /** Reads the settings that a member reports for comparison. */
 
-import { type Client, ClientError } from "@kvorum/client";
 import { adminMethod } from "@kvorum/feature-kit";
+import { type Client, ClientError } from "@kvorum/transport";
 import { SETTINGS_CALL, type SettingsReport } from "./settings-call.ts";
 
 /** Returns undefined if the member does not have the call, or the user is not root. */

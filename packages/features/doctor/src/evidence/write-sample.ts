@@ -1,8 +1,8 @@
 /** Watches all keys for a short time, to find the key and the prefix that are written most. */
 
 import { bytesToLatin1, bytesToText, latin1ToBytes } from "@kvorum/base";
-import { type Client, ClientError, WatchConnection } from "@kvorum/client";
 import { prefixOf } from "@kvorum/feature-kit";
+import { type Client, ClientError, WatchConnection } from "@kvorum/transport";
 import type { Evidence, WriteCount, WriteSample } from "./evidence.ts";
 
 /** The watch stops early at either limit, so that it adds little load to a busy cluster. */

@@ -1,8 +1,8 @@
 /** Collects doctor's evidence inside a member. It reaches other members only through the peer port. */
 
-import { pause } from "@kvorum/client";
 import type { Etcd } from "@kvorum/library";
-import type { ExtensionHost, MemberReport } from "@kvorum/server-core/extension";
+import type { ExtensionHost, MemberReport } from "@kvorum/server/extension";
+import { pause } from "@kvorum/transport";
 import { readCallers } from "../evidence/callers.ts";
 import {
   type Evidence,

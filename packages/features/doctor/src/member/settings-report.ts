@@ -1,6 +1,6 @@
 /** Reports the security, audit and backup settings that should be the same on all members. */
 
-import { type Extension, type ExtensionSettings, flagsOf } from "@kvorum/server-core/extension";
+import { type Extension, type ExtensionSettings, flagsOf } from "@kvorum/server/extension";
 import { SETTINGS_CALL, type SettingsReport } from "../evidence/settings-call.ts";
 
 /** The flags of other features that are compared. */

@@ -11,7 +11,7 @@ import {
   USAGE_LIMITS,
   type Usage,
 } from "@kvorum/feature-kit";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { statusSection } from "./status-section.ts";
 
 const DEFAULT_WINDOW_MS = 5000;

@@ -1,5 +1,5 @@
 import { readMetrics } from "@kvorum/feature-kit";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import type { Values } from "../evidence/evidence.ts";
 
 /** Limits how often status requests make this member render its metrics. */

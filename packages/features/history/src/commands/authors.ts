@@ -1,7 +1,7 @@
 /** Finds the author of each change in the audit log of the member that served it. */
 
-import { type Client, cluster } from "@kvorum/client";
 import type { Session } from "@kvorum/feature-kit/command";
+import { type Client, cluster } from "@kvorum/transport";
 import type { Change } from "./changes.ts";
 import { connect, endpointUrls, escapeBytes, StatusError } from "./plain-api.ts";
 

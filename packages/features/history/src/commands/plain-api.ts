@@ -2,10 +2,10 @@
 
 import type { IncomingHttpHeaders } from "node:http";
 import { bytesToHex } from "@kvorum/base";
-import { endpointUrl, parseEndpoint, usesTls } from "@kvorum/client";
 import { API_PREFIX } from "@kvorum/feature-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import { HttpClient } from "@kvorum/net";
+import { endpointUrl, parseEndpoint, usesTls } from "@kvorum/transport";
 
 /** A response with another status than 200. */
 export class StatusError extends Error {

@@ -1,6 +1,6 @@
-import { type Client, ClientError, kv } from "@kvorum/client";
 import { count } from "@kvorum/command-kit";
 import { keyAfter, ofPrefix, toRequest } from "@kvorum/feature-kit";
+import { type Client, ClientError, kv } from "@kvorum/transport";
 
 /** Suggests `--prefix` if other keys start with `key`. Returns null if the caller can read none. */
 export async function prefixHint(client: Client, key: Uint8Array, revision = 0) {

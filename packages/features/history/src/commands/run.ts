@@ -1,7 +1,6 @@
 /** `kvorum history` */
 
 import { formatSize, textToBytes } from "@kvorum/base";
-import type { Client } from "@kvorum/client";
 import { badArguments } from "@kvorum/command-kit";
 import { bytesField, type TimeJson } from "@kvorum/feature-kit";
 import {
@@ -12,6 +11,7 @@ import {
   printable,
   type Session,
 } from "@kvorum/feature-kit/command";
+import type { Client } from "@kvorum/transport";
 import { MAX_REVISIONS } from "../times-call.ts";
 import { type Authorship, authorText, explainMissing, findAuthors } from "./authors.ts";
 import type { Change, History, Selection } from "./changes.ts";

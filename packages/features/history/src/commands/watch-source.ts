@@ -1,11 +1,11 @@
 /** Reads changes by replaying a watch, which works with any etcd, and their times from the admin call. */
 
 import { GrpcStatus } from "@kvorum/base";
-import { type Client, ClientError, kv, WatchConnection } from "@kvorum/client";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import { type KeyAndRangeEnd, ofKey, ofPrefix, toRequest } from "@kvorum/feature-kit";
 import { adminMethod, type Session } from "@kvorum/feature-kit/command";
 import * as mvccpb from "@kvorum/proto/mvccpb";
+import { type Client, ClientError, kv, WatchConnection } from "@kvorum/transport";
 import { TIMES_CALL, type TimesRequest, type TimesResponse } from "../times-call.ts";
 import { type Change, type History, type Selection, typeOfPut } from "./changes.ts";
 

@@ -6,7 +6,7 @@
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { PossibleRevisions, RevisionTimes, TimeInterval } from "@kvorum/feature-kit";
-import type { ReplicaView } from "@kvorum/server-core/extension";
+import type { ReplicaView } from "@kvorum/server/extension";
 import type { TableFiles } from "./table-files.ts";
 import { TimeTable } from "./time-table.ts";
 import { WallClock } from "./wall-clock.ts";

@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import { REVISION_TIMES, type RevisionTimes } from "@kvorum/feature-kit";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { TIMES_CALL } from "../times-call.ts";
 import { lookUpTimes } from "./lookups.ts";
 import { Recorder } from "./recorder.ts";

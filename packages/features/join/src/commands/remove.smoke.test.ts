@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cluster } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import { startEtcd } from "@kvorum/test-server";
 import { runKvorum } from "@kvorum/testkit/features";
+import { cluster } from "@kvorum/transport";
 
 test("member remove prints its plan, and removes members only with --apply", async () => {
   await using etcd = await startEtcd({ members: 3, flags: { "strict-reconfig-check": false } });

@@ -1,11 +1,11 @@
 /** `kvorum member remove`. The Helm chart runs it before it scales a cluster down. */
 
 import { referencedTimers } from "@kvorum/base/system";
-import { type Client, ClientError, cluster, maintenance, pause } from "@kvorum/client";
 import { badArguments, CommandError } from "@kvorum/command-kit";
 import { defineRun, type Session } from "@kvorum/feature-kit/command";
 import { isServerAbsent } from "@kvorum/net";
 import { type etcdserverpb, GrpcStatus } from "@kvorum/proto";
+import { type Client, ClientError, cluster, maintenance, pause } from "@kvorum/transport";
 import { labelOf, type MemberState, planRemoval } from "./removal-plan.ts";
 
 type Member = etcdserverpb.Member;

@@ -1,7 +1,6 @@
 /** Compares the source of an import with the cluster. */
 
 import { bytesToText, textToBytes } from "@kvorum/base";
-import type { Client } from "@kvorum/client";
 import { ofPrefix } from "@kvorum/feature-kit";
 import {
   entriesAt,
@@ -15,6 +14,7 @@ import {
 } from "@kvorum/feature-kit/command";
 import { toBytes } from "@kvorum/key-formats/bytes";
 import { storedValue } from "@kvorum/key-formats/consul";
+import type { Client } from "@kvorum/transport";
 import type { Source } from "./source.ts";
 
 /** The value to store, or null to delete the key. */

@@ -1,7 +1,6 @@
 /** `kvorum import` */
 
 import { bytesToText, textToBytes } from "@kvorum/base";
-import { type Client, ClientError, kv } from "@kvorum/client";
 import {
   badArguments,
   CommandError,
@@ -30,6 +29,7 @@ import {
 } from "@kvorum/feature-kit/command";
 import { DIFFERS_EXIT_CODE } from "@kvorum/feature-kit/command-flags";
 import { toBytes } from "@kvorum/key-formats/bytes";
+import { type Client, ClientError, kv } from "@kvorum/transport";
 import { CHOICES } from "../constants.ts";
 import { namingPermission, namingPrefix } from "../denied.ts";
 import { conflictsOf, pairsAt, type Value } from "./compare.ts";

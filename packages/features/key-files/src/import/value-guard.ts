@@ -1,7 +1,6 @@
 /** Finds the values of an import that must not be written. */
 
 import { bytesToText } from "@kvorum/base";
-import type { Client } from "@kvorum/client";
 import {
   clientPerEndpoint,
   hasValue,
@@ -13,6 +12,7 @@ import {
   transactionsOf,
 } from "@kvorum/feature-kit/command";
 import { splitHeader } from "@kvorum/key-formats/consul";
+import type { Client } from "@kvorum/transport";
 import type { Value } from "./compare.ts";
 
 /** Leaves space for the base64 encoding in a request. */

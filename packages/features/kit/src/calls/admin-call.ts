@@ -1,7 +1,7 @@
 /** Calls a method that an extension has registered with `serveAdminCall`. */
 
 import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
-import type { Method } from "@kvorum/client";
+import type { Method } from "@kvorum/transport";
 
 /**
  * Returns a method for `etcd.client.unary`. If the extension is off, or the member is Go etcd, the

@@ -2,7 +2,6 @@
  * The gRPC calls that one HTTP request makes to the local member on behalf of the request's sender.
  */
 
-import type { Method } from "@kvorum/client";
 import { errorTable, type Init } from "@kvorum/proto";
 import {
   type ExtensionHost,
@@ -10,7 +9,8 @@ import {
   LocalCallError,
   type LocalCaller,
   type LocalStream,
-} from "@kvorum/server-core/extension";
+} from "@kvorum/server/extension";
+import type { Method } from "@kvorum/transport";
 import { AUTH_CHANGE_ATTEMPTS, MAX_CALL_RESPONSE_BYTES, VALUES_PER_RESPONSE } from "../limits.ts";
 import { isProblem, Problem, problemOfCall } from "../problems.ts";
 

@@ -1,6 +1,6 @@
 /** The keys that a user may read or write. */
 
-import type { UserAccess } from "@kvorum/server-core/extension";
+import type { UserAccess } from "@kvorum/server/extension";
 import { type Interval, ofRequest, union } from "./ranges.ts";
 
 type Kind = "read" | "write";

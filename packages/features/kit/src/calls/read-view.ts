@@ -4,8 +4,8 @@
  * determines the revision.
  */
 
-import { kv } from "@kvorum/client";
 import { errorTable } from "@kvorum/proto";
+import { kv } from "@kvorum/transport";
 import { isProblem, Problem } from "../problems.ts";
 import type { Calls } from "./calls.ts";
 import { permittedIntervals } from "./permissions.ts";

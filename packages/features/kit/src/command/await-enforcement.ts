@@ -1,7 +1,7 @@
 /** Finds out whether the records that a command has stored protect the cluster. */
 
 import { GrpcStatus } from "@kvorum/base";
-import { auth, type Client, ClientError, cluster, pause } from "@kvorum/client";
+import { auth, type Client, ClientError, cluster, pause } from "@kvorum/transport";
 import { adminMethod } from "../calls/admin-call.ts";
 import { enforcementCall, type MemberEnforcement } from "../records/enforcement.ts";
 import type { RecordKind } from "../records/records.ts";

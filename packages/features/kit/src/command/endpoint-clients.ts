@@ -1,4 +1,4 @@
-import type { Client } from "@kvorum/client";
+import type { Client } from "@kvorum/transport";
 import type { Session } from "./session.ts";
 
 /** For a call that only some members serve. The clients connect on first use. */

@@ -8,7 +8,7 @@ import {
   parseArguments,
   parseConfigFile,
   SettingsDraft,
-} from "@kvorum/server-core/settings";
+} from "@kvorum/server/settings";
 import { parse, YAMLError } from "yaml";
 import { parseEnvironmentFile } from "./environment-file.ts";
 

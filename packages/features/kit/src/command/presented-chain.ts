@@ -1,8 +1,8 @@
 /** Reads a server's certificates from a TLS handshake. */
 
 import type { X509Certificate } from "node:crypto";
-import { EndpointError, parseEndpoint, type TlsOptions } from "@kvorum/client";
 import { connectTls } from "@kvorum/net";
+import { EndpointError, parseEndpoint, type TlsOptions } from "@kvorum/transport";
 
 /**
  * Returns the certificate that an `https` URL presents and its CAs, or nothing if the handshake

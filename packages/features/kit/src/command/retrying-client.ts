@@ -1,5 +1,5 @@
-import { type CallOptions, Client, ClientError, type Method, pause } from "@kvorum/client";
 import type { Init } from "@kvorum/proto";
+import { type CallOptions, Client, ClientError, type Method, pause } from "@kvorum/transport";
 
 const RETRY_PAUSE_MS = 250;
 

@@ -1,6 +1,5 @@
 /** The environment of one command: its clients, output, progress line and interruption. */
 
-import type { Client } from "@kvorum/client";
 import {
   badArguments,
   type CommandCall,
@@ -22,6 +21,7 @@ import {
   withSystemCas,
 } from "@kvorum/connection";
 import { Etcd } from "@kvorum/library";
+import type { Client } from "@kvorum/transport";
 import { FORMATS, type Format } from "./flags.ts";
 import { type Block, blocksText, jsonText, printable } from "./output.ts";
 import { RetryingClient } from "./retrying-client.ts";

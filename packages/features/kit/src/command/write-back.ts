@@ -1,8 +1,8 @@
 /** Reads keys from a past state, and writes them back in guarded transactions. */
 
-import { type Client, kv } from "@kvorum/client";
 import { type GuardedWrite, TXN_OPERATIONS } from "@kvorum/key-formats/planner";
 import { type Init, type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
+import { type Client, kv } from "@kvorum/transport";
 import { type Interval, keyAfter, toRequest } from "../calls/ranges.ts";
 
 /** An upper bound for the encoding of one guard and one operation, without their keys and value. */

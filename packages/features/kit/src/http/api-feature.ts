@@ -1,6 +1,6 @@
 /** Lets other extensions add routes to the plain API. See packages/features/kit/README.md. */
 
-import { type ExtensionHost, SharedKey } from "@kvorum/server-core/extension";
+import { type ExtensionHost, SharedKey } from "@kvorum/server/extension";
 import { Problem, type ProblemType } from "../problems.ts";
 import type { JsonSchema } from "./parameters.ts";
 import type { Route } from "./route.ts";

@@ -1,6 +1,6 @@
 /** Reports requests to the audit log if no call to the member represents them. */
 
-import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server-core/extension";
+import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server/extension";
 import type { Caller, Calls } from "../calls/calls.ts";
 import { Problem } from "../problems.ts";
 import { type AuditedAction, httpAuditorOf } from "./http-auditor.ts";

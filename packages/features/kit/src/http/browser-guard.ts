@@ -10,7 +10,7 @@ import {
   type HttpExchange,
   isSameOrigin,
   originHost,
-} from "@kvorum/server-core/extension";
+} from "@kvorum/server/extension";
 import { Problem } from "../problems.ts";
 import { TOKEN_HEADER } from "./credentials.ts";
 

@@ -6,7 +6,7 @@ import {
   type ExtensionHost,
   type HttpExchange,
   httpCredentials,
-} from "@kvorum/server-core/extension";
+} from "@kvorum/server/extension";
 import type { Caller } from "../calls/calls.ts";
 import { Problem } from "../problems.ts";
 

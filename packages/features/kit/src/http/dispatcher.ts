@@ -4,7 +4,7 @@
  * the routing and the format of the responses.
  */
 
-import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server-core/extension";
+import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server/extension";
 import { type Caller, Calls } from "../calls/calls.ts";
 import { requireRoot } from "../calls/read-view.ts";
 import { Problem } from "../problems.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { HttpExchange } from "@kvorum/server-core/extension";
+import type { HttpExchange } from "@kvorum/server/extension";
 import { ExchangeSender } from "./exchange-sender.ts";
 
 test("a sender may have left if it has half-closed or reset the connection", () => {

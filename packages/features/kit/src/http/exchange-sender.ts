@@ -1,4 +1,4 @@
-import type { HttpExchange } from "@kvorum/server-core/extension";
+import type { HttpExchange } from "@kvorum/server/extension";
 import type { Caller } from "../calls/calls.ts";
 
 /** The client of an HTTP request, as the calls that are made on its behalf see it. */

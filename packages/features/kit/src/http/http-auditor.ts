@@ -8,7 +8,7 @@ import {
   type HttpExchange,
   type Principal,
   SharedKey,
-} from "@kvorum/server-core/extension";
+} from "@kvorum/server/extension";
 import type { ByteText } from "@kvorum/store";
 import type { Outcome } from "../problems.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime, settled } from "@kvorum/base/testing";
-import { HttpBuffers, type HttpExchange } from "@kvorum/server-core/extension";
+import { HttpBuffers, type HttpExchange } from "@kvorum/server/extension";
 import { MAX_CONCURRENT_PAGES } from "../limits.ts";
 import { ResponseOutput, SharedOutputBudget } from "./output.ts";
 

@@ -1,6 +1,6 @@
 /** Lets a feature limit the HTTP reads that make no call to the member, and so pass no interceptor. */
 
-import { SharedKey } from "@kvorum/server-core/extension";
+import { SharedKey } from "@kvorum/server/extension";
 import type { Calls } from "../calls/calls.ts";
 import { principalOf } from "./auditing.ts";
 import type { HttpSender } from "./http-auditor.ts";

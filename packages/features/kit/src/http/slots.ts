@@ -1,5 +1,5 @@
 import { CallerQueue, type Clock, type QueuedWork } from "@kvorum/base";
-import type { HttpExchange } from "@kvorum/server-core/extension";
+import type { HttpExchange } from "@kvorum/server/extension";
 
 /** Limits how many jobs run concurrently. Further jobs wait in the order of `CallerQueue`. */
 export class Slots {

@@ -1,6 +1,6 @@
 /** Query parameters that take a time in place of a revision. */
 
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { parsePastTime } from "../parse-time.ts";
 import { badRequest, Problem } from "../problems.ts";
 import {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ReplicaView } from "@kvorum/server-core/extension";
+import type { ReplicaView } from "@kvorum/server/extension";
 import { ofKey } from "../calls/ranges.ts";
 import { ENTRY_OVERHEAD_BYTES, MAX_MEASURING_STEPS, RESERVED_PAGE_BYTES } from "../limits.ts";
 import { measureTransaction } from "./transaction-size.ts";

@@ -3,7 +3,7 @@
  * call would be audited and rate limited, and could write.
  */
 
-import { MEDIUM_MESSAGE_BYTES, type ReplicaView } from "@kvorum/server-core/extension";
+import { MEDIUM_MESSAGE_BYTES, type ReplicaView } from "@kvorum/server/extension";
 import type { Interval } from "../calls/ranges.ts";
 import { ENTRY_OVERHEAD_BYTES, MAX_MEASURING_STEPS, RESERVED_PAGE_BYTES } from "../limits.ts";
 

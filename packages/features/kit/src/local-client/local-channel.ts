@@ -1,14 +1,19 @@
 /** A client `Channel` whose calls go directly to the services of the local member. */
 
 import { SequenceMap } from "@kvorum/base";
-import { CallFailure, type CallMetadata, type Channel, type ChannelStream } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
 import {
   type ExtensionHost,
   LocalCallError,
   type LocalCaller,
   type LocalStream,
-} from "@kvorum/server-core/extension";
+} from "@kvorum/server/extension";
+import {
+  CallFailure,
+  type CallMetadata,
+  type Channel,
+  type ChannelStream,
+} from "@kvorum/transport";
 
 interface CallOptions {
   readonly metadata: CallMetadata;

@@ -1,9 +1,9 @@
 /** The public client library, connected to the local member without a socket. */
 
 import { onAbortUntil } from "@kvorum/base/system";
-import { Client, type Credentials } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
-import type { ExtensionHost, Identity, LocalCaller } from "@kvorum/server-core/extension";
+import type { ExtensionHost, Identity, LocalCaller } from "@kvorum/server/extension";
+import { Client, type Credentials } from "@kvorum/transport";
 import type { Calls } from "../calls/calls.ts";
 import { LocalChannel } from "./local-channel.ts";
 

@@ -1,6 +1,6 @@
 /** Reports which members enforce the current records of a kind. */
 
-import type { ExtensionHost, MemberReport } from "@kvorum/server-core/extension";
+import type { ExtensionHost, MemberReport } from "@kvorum/server/extension";
 import { createMetrics, gauge } from "@kvorum/telemetry";
 import { RECORD_ROLES, type RecordKind } from "./records.ts";
 

@@ -5,8 +5,8 @@
  */
 
 import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
-import { auth, type Client, ClientError } from "@kvorum/client";
 import { authpb } from "@kvorum/proto";
+import { auth, type Client, ClientError } from "@kvorum/transport";
 
 /** Also the name of the extension that enforces the records. */
 export type RecordKind = "revocations" | "schemas";

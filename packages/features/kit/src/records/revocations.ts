@@ -3,8 +3,8 @@
 import { hash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { TlsOptions } from "@kvorum/client";
 import { type Certificate, isIssuer, parseCertificate, pemCertificates } from "@kvorum/net";
+import type { TlsOptions } from "@kvorum/transport";
 
 /** The SHA-256 hash of the SubjectPublicKeyInfo, in hexadecimal. It is the record of a revocation. */
 export const keyIdOf = ({ publicKey }: Certificate): string => hash("sha256", publicKey.raw);

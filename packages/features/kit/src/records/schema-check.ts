@@ -1,7 +1,7 @@
 /** Asks a member which values would violate a schema. The `schemas` feature serves the call. */
 
 import { GrpcStatus } from "@kvorum/base";
-import { type Client, ClientError } from "@kvorum/client";
+import { type Client, ClientError } from "@kvorum/transport";
 import { adminMethod } from "../calls/admin-call.ts";
 
 export const SCHEMA_CHECK_CALL = "/kvorum.Schemas/Check";

@@ -1,7 +1,7 @@
 /** Measures the local store by key prefix, incrementally. */
 
 import { bytesToLatin1 } from "@kvorum/base";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import type { RevisionPosition } from "@kvorum/store";
 import { type Usage, UsageTally } from "./tally.ts";
 

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import { addUsage, type CallerUsage } from "@kvorum/feature-kit";
-import type { Principal } from "@kvorum/server-core/extension";
+import type { Principal } from "@kvorum/server/extension";
 import { KEPT_CALLERS, MAX_CALLERS, REPORTED_CALLERS } from "../bounds.ts";
 import { NO_LIMITS, type Policy } from "../policy/policy.ts";
 import { Caller } from "./caller.ts";

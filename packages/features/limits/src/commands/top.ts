@@ -1,12 +1,12 @@
 /** `kvorum top` */
 
 import { GrpcStatus } from "@kvorum/base";
-import { ClientError, pause } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { CALLERS_CALL, type CallersReport } from "@kvorum/feature-kit";
 import { adminMethod, defineRun, type Session } from "@kvorum/feature-kit/command";
 import { referencedTimers } from "@kvorum/http2";
 import type { Etcd } from "@kvorum/library";
+import { ClientError, pause } from "@kvorum/transport";
 import { combine, type Failure, SORT_COLUMNS, topBlocks } from "./top-view.ts";
 
 const CLEAR_SCREEN = "\x1b[H\x1b[2J";

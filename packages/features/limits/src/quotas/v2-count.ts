@@ -3,7 +3,7 @@
  * position to compare changes with, so it is counted again after it has changed.
  */
 
-import type { ReplicaView } from "@kvorum/server-core/extension";
+import type { ReplicaView } from "@kvorum/server/extension";
 import { treeOf, USER_ROOT } from "@kvorum/store";
 import type { PrefixCounter } from "./prefix-counters.ts";
 

@@ -1,6 +1,6 @@
 /** The state that all requests share: the policy, the callers and the quotas. */
 
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { CALLER_LOG_INTERVAL_MS, LOG_LINES_PER_SECOND } from "../bounds.ts";
 import type { Caller } from "../callers/caller.ts";
 import { CallerTable } from "../callers/caller-table.ts";

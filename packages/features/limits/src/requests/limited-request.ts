@@ -11,7 +11,7 @@ import type {
   KeyOperation,
   RequestObserver,
   RequestOutcome,
-} from "@kvorum/server-core/extension";
+} from "@kvorum/server/extension";
 import { NO_VALUE, type TxnPreview } from "@kvorum/store";
 import { MAX_DECODED_BYTES, MAX_FIRST_WAIT_MS, SMALL_BYTES } from "../bounds.ts";
 import type { Caller } from "../callers/caller.ts";

@@ -1,6 +1,6 @@
 /** The demands of requests to the v2 store. */
 
-import type { KeyOperation, ReplicaView } from "@kvorum/server-core/extension";
+import type { KeyOperation, ReplicaView } from "@kvorum/server/extension";
 import { SMALL_BYTES } from "../bounds.ts";
 import { type Demand, demand, READ, RELEASE } from "./demand.ts";
 

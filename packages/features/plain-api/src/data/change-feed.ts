@@ -5,7 +5,6 @@
  * therefore uses a single system watcher that covers all intervals, and filters the events itself.
  */
 
-import { watchMethod } from "@kvorum/client";
 import {
   accessOf,
   type Calls,
@@ -18,7 +17,8 @@ import {
   toRequest,
 } from "@kvorum/feature-kit";
 import type * as pb from "@kvorum/proto/etcdserverpb";
-import type { LocalStream } from "@kvorum/server-core/extension";
+import type { LocalStream } from "@kvorum/server/extension";
+import { watchMethod } from "@kvorum/transport";
 import {
   FEED_COPIES,
   FREED_MESSAGE_BYTES,

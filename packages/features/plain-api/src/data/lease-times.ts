@@ -1,7 +1,7 @@
 /** Reads the remaining TTLs of many leases, which only the leader knows. */
 
-import { lease } from "@kvorum/client";
 import type { Calls } from "@kvorum/feature-kit";
+import { lease } from "@kvorum/transport";
 import { MAX_LEASE_PAGE_ITEMS } from "../limits.ts";
 import { sendToPeer } from "./peer-maintenance.ts";
 

@@ -1,8 +1,8 @@
 /** Lease operations that several routes share. */
 
-import { lease } from "@kvorum/client";
 import { Calls, Problem } from "@kvorum/feature-kit";
 import * as pb from "@kvorum/proto/etcdserverpb";
+import { lease } from "@kvorum/transport";
 
 export interface GrantedLease {
   readonly id: bigint;

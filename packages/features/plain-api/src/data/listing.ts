@@ -15,7 +15,7 @@ import {
   type ResponseOutput,
 } from "@kvorum/feature-kit";
 import type * as mvccpb from "@kvorum/proto/mvccpb";
-import { MEDIUM_MESSAGE_BYTES } from "@kvorum/server-core/extension";
+import { MEDIUM_MESSAGE_BYTES } from "@kvorum/server/extension";
 import { MAX_PAGE_BYTES, SMALL_PAGE_BYTES } from "../limits.ts";
 
 export interface PageRequest extends EntryOptions {

@@ -4,7 +4,6 @@
  */
 
 import { EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
-import type { Method } from "@kvorum/client";
 import { type Calls, isProblem, Problem, principalOf, problemOfCall } from "@kvorum/feature-kit";
 import type * as pb from "@kvorum/proto/etcdserverpb";
 import {
@@ -12,7 +11,8 @@ import {
   type MaintenanceRequest,
   PEER_MAINTENANCE,
   PeerRequestError,
-} from "@kvorum/server-core/extension";
+} from "@kvorum/server/extension";
+import type { Method } from "@kvorum/transport";
 import { FORWARDED_CALL_TIMEOUT_MS, REMOTE_STATUS_TIMEOUT_MS } from "../limits.ts";
 import { callMember } from "./remote-member.ts";
 

@@ -1,8 +1,8 @@
 /** Lets the shared lock recipe run on the calls of an HTTP request. */
 
-import { kv, watchMethod } from "@kvorum/client";
 import { type Calls, Problem } from "@kvorum/feature-kit";
 import type { RecipeCalls } from "@kvorum/locks";
+import { kv, watchMethod } from "@kvorum/transport";
 import { LOCK_RETRY_DELAY_MS } from "../limits.ts";
 
 /**

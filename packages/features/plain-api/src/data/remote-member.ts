@@ -5,6 +5,10 @@
  */
 
 import { readFile } from "node:fs/promises";
+import { type Calls, fetchMetrics, Problem, problemOfCall } from "@kvorum/feature-kit";
+import { errorTable, GrpcStatus } from "@kvorum/proto";
+import type * as pb from "@kvorum/proto/etcdserverpb";
+import type { ServerConfig } from "@kvorum/server/extension";
 import {
   auth,
   CallFailure,
@@ -15,11 +19,7 @@ import {
   maintenance,
   parseEndpoint,
   type TlsOptions,
-} from "@kvorum/client";
-import { type Calls, fetchMetrics, Problem, problemOfCall } from "@kvorum/feature-kit";
-import { errorTable, GrpcStatus } from "@kvorum/proto";
-import type * as pb from "@kvorum/proto/etcdserverpb";
-import type { ServerConfig } from "@kvorum/server-core/extension";
+} from "@kvorum/transport";
 import { FORWARDED_CALL_TIMEOUT_MS, REMOTE_STATUS_TIMEOUT_MS } from "../limits.ts";
 
 const WRONG_MEMBER = "another member responds at this URL";

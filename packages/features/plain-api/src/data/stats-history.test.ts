@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { MemberReport } from "@kvorum/server-core/extension";
+import type { MemberReport } from "@kvorum/server/extension";
 import { ClusterHistory, LocalHistory } from "./stats-history.ts";
 
 /** The counters of a member that has served `perSecond` requests of each type since time 0. */

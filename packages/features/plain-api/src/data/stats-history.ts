@@ -4,7 +4,7 @@
  */
 
 import { histogramQuantile } from "@kvorum/base/histogram-quantile";
-import { type ExtensionHost, type MemberReport, SharedKey } from "@kvorum/server-core/extension";
+import { type ExtensionHost, type MemberReport, SharedKey } from "@kvorum/server/extension";
 import { HISTORY_INTERVAL_MS, HISTORY_SAMPLES } from "../limits.ts";
 import { readStats, type Stats } from "./stats.ts";
 

@@ -1,6 +1,6 @@
 /** Reads the metrics behind the console's charts. */
 
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import type { Gauge, Histogram } from "@kvorum/telemetry";
 
 const REQUEST_DURATION = "etcd_server_request_duration_seconds";

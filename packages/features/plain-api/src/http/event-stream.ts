@@ -1,7 +1,7 @@
 /** The Server-Sent Events format. */
 
 import type { Problem, ResponseOutput } from "@kvorum/feature-kit";
-import type { HttpExchange } from "@kvorum/server-core/extension";
+import type { HttpExchange } from "@kvorum/server/extension";
 import { RECONNECT_DELAY_MS } from "../limits.ts";
 
 /** Event streams are always UTF-8, but some HTTP clients decode a text type without a charset as Latin-1. */

@@ -1,6 +1,5 @@
 /** /cluster: the state of every member, and the alarms. It works without quorum. */
 
-import { cluster, maintenance } from "@kvorum/client";
 import {
   accessOf,
   type Calls,
@@ -11,7 +10,8 @@ import {
   schema,
 } from "@kvorum/feature-kit";
 import * as pb from "@kvorum/proto/etcdserverpb";
-import type { MemberReport } from "@kvorum/server-core/extension";
+import type { MemberReport } from "@kvorum/server/extension";
+import { cluster, maintenance } from "@kvorum/transport";
 import { statusOfMember } from "../data/remote-member.ts";
 
 const { array, boolean, integer, nullable, object, string } = schema;

@@ -10,7 +10,7 @@ import {
   route,
   schema,
 } from "@kvorum/feature-kit";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import * as administration from "./administration.ts";
 import { getAuthState } from "./auth-state.ts";
 import { getCluster } from "./cluster.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pb from "@kvorum/proto/etcdserverpb";
-import { gatewayMethods } from "@kvorum/server-core/extension";
+import { gatewayMethods } from "@kvorum/server/extension";
 import { encodeRpcBody } from "./rpc-body.ts";
 
 const encode = (method: string, text: string) =>

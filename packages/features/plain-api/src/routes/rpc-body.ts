@@ -2,7 +2,7 @@
 
 import { badRequest, Problem, parseJsonBody } from "@kvorum/feature-kit";
 import type { FieldDescriptor, MessageDescriptor } from "@kvorum/proto";
-import { jsonToProto } from "@kvorum/server-core/extension";
+import { jsonToProto } from "@kvorum/server/extension";
 
 /** @throws Problem if the body is invalid, or has a misspelling that would change the request. */
 export function encodeRpcBody(message: MessageDescriptor, body: Buffer): Uint8Array {

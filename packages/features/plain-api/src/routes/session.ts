@@ -1,6 +1,5 @@
 /** /login, /logout and /me: get and revoke a token, and find out what the caller may do. */
 
-import { auth } from "@kvorum/client";
 import {
   accessOf,
   bytesField,
@@ -14,6 +13,7 @@ import {
   schema,
 } from "@kvorum/feature-kit";
 import { tokenIndex } from "@kvorum/store";
+import { auth } from "@kvorum/transport";
 import { revokeToken } from "../data/peer-maintenance.ts";
 
 export const login = route({

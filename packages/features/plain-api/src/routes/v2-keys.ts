@@ -11,7 +11,7 @@ import {
   route,
   schema,
 } from "@kvorum/feature-kit";
-import { cleanPath, type ExtensionHost } from "@kvorum/server-core/extension";
+import { cleanPath, type ExtensionHost } from "@kvorum/server/extension";
 import { DEFAULT_PAGE_ITEMS } from "../limits.ts";
 
 type V2Node = NonNullable<ReturnType<ExtensionHost["replica"]["v2Node"]>>;

@@ -2,7 +2,7 @@
 
 import { effectOf, isWrite, type Write } from "@kvorum/offline";
 import type { raftpb } from "@kvorum/proto";
-import { processHeap } from "@kvorum/server-core/extension";
+import { processHeap } from "@kvorum/server/extension";
 
 const HEAP_BYTES_PER_OPERATION = 2048;
 

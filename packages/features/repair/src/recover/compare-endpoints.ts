@@ -1,10 +1,10 @@
 /** `kvorum recover --endpoints`: finds the most advanced of the running survivors. */
 
 import { messageOf } from "@kvorum/base";
-import { endpointUrl, parseEndpoint, usesTls } from "@kvorum/client";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import { fetchMetrics } from "@kvorum/feature-kit";
 import type { Session } from "@kvorum/feature-kit/command";
+import { endpointUrl, parseEndpoint, usesTls } from "@kvorum/transport";
 import { compareArchive, numbered, RISKS } from "./advice.ts";
 import { compareLogs, EXAMINE_ON_HOST, type LogEnd, QUORUM_EXISTS } from "./objection.ts";
 

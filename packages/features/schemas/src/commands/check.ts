@@ -1,8 +1,8 @@
 /** `kvorum schema check` */
 
-import { cluster } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { defineRun, isProxyList, readRecords } from "@kvorum/feature-kit/command";
+import { cluster } from "@kvorum/transport";
 import { currentRules, type Rule } from "../rule.ts";
 import { ruleOfArguments } from "./schema-file.ts";
 import { checkStored, findingsText } from "./stored-values.ts";

@@ -1,6 +1,5 @@
 /** `kvorum schema set` */
 
-import type { Client } from "@kvorum/client";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import {
   addRecord,
@@ -10,6 +9,7 @@ import {
   readRecords,
   removeRecord,
 } from "@kvorum/feature-kit/command";
+import type { Client } from "@kvorum/transport";
 import { currentRules, parseRule, type Rule, recordOf } from "../rule.ts";
 import { ruleOfArguments } from "./schema-file.ts";
 import { checkStored, findingsText } from "./stored-values.ts";

@@ -1,10 +1,10 @@
 /** Validates the values that are already stored. */
 
 import { bytesToText, utf8ToBytes } from "@kvorum/base";
-import type { Client } from "@kvorum/client";
 import { count } from "@kvorum/command-kit";
 import { ofPrefix } from "@kvorum/feature-kit";
 import { entriesAt, hasLease, type Session } from "@kvorum/feature-kit/command";
+import type { Client } from "@kvorum/transport";
 import { covers, documentOf, type Rule } from "../rule.ts";
 import { compileStored } from "../validation/compile.ts";
 

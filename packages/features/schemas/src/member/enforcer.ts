@@ -2,7 +2,7 @@
 
 import { RECORD_ROLES, recordsOf } from "@kvorum/feature-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { currentRules } from "../rule.ts";
 import { RuleSet } from "./rule-set.ts";
 import { ValidatorThread } from "./validator-thread.ts";

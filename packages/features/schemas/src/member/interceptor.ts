@@ -2,7 +2,7 @@
 
 import { GrpcStatus, messageOf } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
-import type { InterceptedRequest, RequestObserver } from "@kvorum/server-core/extension";
+import type { InterceptedRequest, RequestObserver } from "@kvorum/server/extension";
 import { MAX_WAITING_BYTES } from "../limits.ts";
 import type { Enforcer } from "./enforcer.ts";
 import type { Check } from "./rule-set.ts";

@@ -1,5 +1,5 @@
 import { reportEnforcement } from "@kvorum/feature-kit";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { serveDryRun } from "./dry-run.ts";
 import { Enforcer } from "./enforcer.ts";
 import { CheckedWrite } from "./interceptor.ts";

@@ -15,7 +15,7 @@ import {
   SettingsDraft,
   type TlsFiles,
   toServerConfig,
-} from "@kvorum/server-core/settings";
+} from "@kvorum/server/settings";
 import { CONFIG_FILE, INSTALL_DIR, INVENTORY_FILE } from "../cluster/layout.ts";
 import { readBytes, readText } from "../files/pem-files.ts";
 

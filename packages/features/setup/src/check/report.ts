@@ -1,7 +1,7 @@
 /** The results of `kvorum cert check`. */
 
 import { type Certificate, CertificateError, formatIp, TlsInputError } from "@kvorum/net";
-import { IdentityRejected, TlsRejected } from "@kvorum/server-core/settings";
+import { IdentityRejected, TlsRejected } from "@kvorum/server/settings";
 import { expiryDate } from "../x509/validity.ts";
 
 export interface Finding {

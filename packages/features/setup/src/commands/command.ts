@@ -1,5 +1,5 @@
 import { bool, type Command, list, text, uint } from "@kvorum/command-kit";
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { LEAF_DAYS } from "../x509/validity.ts";
 
 const days = uint("days", "how long the new certificates are valid", BigInt(LEAF_DAYS));

@@ -3,7 +3,7 @@
 import { join, resolve } from "node:path";
 import { badArguments, type Run } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { ClusterDirectory, inventoryText } from "../cluster/cluster-directory.ts";
 import { clientFolder, identityFiles, memberFolder, pkcs12Files } from "../cluster/folders.ts";
 import {

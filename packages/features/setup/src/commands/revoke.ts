@@ -1,7 +1,6 @@
 /** `kvorum cert revoke`: stores the revocation of public keys in the cluster and in its directory. */
 
 import { existsSync } from "node:fs";
-import { cluster } from "@kvorum/client";
 import { CommandError, ExitCode, invalidInput, type Run } from "@kvorum/command-kit";
 import {
   addRecord,
@@ -12,6 +11,7 @@ import {
   type Session,
   usesCaOf,
 } from "@kvorum/feature-kit/command";
+import { cluster } from "@kvorum/transport";
 import type { ClusterDirectory } from "../cluster/cluster-directory.ts";
 import { peerUrl } from "../cluster/inventory.ts";
 import { type KnownKey, knownKeys, recordRevoked } from "../cluster/key-register.ts";

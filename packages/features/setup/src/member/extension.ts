@@ -1,4 +1,4 @@
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { checkBeforeServing, start } from "./start.ts";
 
 /** Rejects the keys that `kvorum cert revoke` has revoked. See docs/operate/certificates.md. */

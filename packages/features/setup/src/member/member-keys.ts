@@ -10,7 +10,7 @@ import {
   TlsInputError,
   watchFile,
 } from "@kvorum/net";
-import type { ExtensionHost, MemberReport, ServerConfig } from "@kvorum/server-core/extension";
+import type { ExtensionHost, MemberReport, ServerConfig } from "@kvorum/server/extension";
 
 export const MEMBER_KEYS_CALL = "/kvorum.Revocations/MemberKeys";
 

@@ -1,7 +1,7 @@
 /** The revocations that this member has applied. */
 
 import { keyIdOf, RECORD_ROLES, recordsOf } from "@kvorum/feature-kit";
-import type { CertificateRule, ExtensionHost } from "@kvorum/server-core/extension";
+import type { CertificateRule, ExtensionHost } from "@kvorum/server/extension";
 
 export type RevocationHost = Pick<ExtensionHost, "recheckConnections" | "reportFailure"> & {
   readonly replica: Pick<ExtensionHost["replica"], "authRevision" | "role">;

@@ -1,5 +1,5 @@
 import { reportEnforcement } from "@kvorum/feature-kit";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { localKeyIds, serveMemberKeys } from "./member-keys.ts";
 import { RevokedKeys } from "./revoked-keys.ts";
 

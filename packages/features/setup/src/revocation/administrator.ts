@@ -2,9 +2,9 @@
 
 import { existsSync } from "node:fs";
 import { shellWord } from "@kvorum/base";
-import { type Client, ClientError } from "@kvorum/client";
 import { CommandError, invalidInput } from "@kvorum/command-kit";
 import { keyIdOf, readRecords, type Session } from "@kvorum/feature-kit/command";
+import { type Client, ClientError } from "@kvorum/transport";
 import type { KnownKey } from "../cluster/key-register.ts";
 import { keyFileOf, parseChain, readBytes } from "../files/pem-files.ts";
 

@@ -6,7 +6,7 @@ import { messageOf } from "@kvorum/base";
 import { unreferencedTimers } from "@kvorum/base/system";
 import { CommandError } from "@kvorum/command-kit";
 import { TlsInputError } from "@kvorum/net";
-import { checkRevocation, IdentityRejected, RevocationList } from "@kvorum/server-core/settings";
+import { checkRevocation, IdentityRejected, RevocationList } from "@kvorum/server/settings";
 import { readMemberConfig } from "../check/member-settings.ts";
 import type { ClusterDirectory } from "../cluster/cluster-directory.ts";
 import type { KnownKey } from "../cluster/key-register.ts";

@@ -2,7 +2,6 @@
 
 import { dirname, join } from "node:path";
 import { GrpcStatus } from "@kvorum/base";
-import { type Client, ClientError } from "@kvorum/client";
 import { invalidInput } from "@kvorum/command-kit";
 import {
   adminMethod,
@@ -12,6 +11,7 @@ import {
   tlsAddress,
 } from "@kvorum/feature-kit/command";
 import { matchesHost, parseCertificate } from "@kvorum/net";
+import { type Client, ClientError } from "@kvorum/transport";
 import type { ClusterDirectory } from "../cluster/cluster-directory.ts";
 import { peerUrl } from "../cluster/inventory.ts";
 import type { KnownKey } from "../cluster/key-register.ts";

@@ -1,8 +1,8 @@
 /** A gRPC client that does not retry, and decodes a response only on request. */
 
-import { kv, type Method, watchMethod } from "@kvorum/client";
 import { GrpcChannel } from "@kvorum/http2";
 import type { Init } from "@kvorum/proto";
+import { kv, type Method, watchMethod } from "@kvorum/transport";
 import { bytes, keyOf, list, prefixRange, repeat, VALUE } from "./loops.ts";
 
 type Call<Request, Response> = Omit<Method<Request, Response>, "kind">;

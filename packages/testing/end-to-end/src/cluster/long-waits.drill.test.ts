@@ -8,7 +8,6 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { Client, grpcConnector, kv, WatchConnection } from "@kvorum/client";
 import {
   Cluster,
   clusterPrograms,
@@ -20,6 +19,7 @@ import {
   TemporaryDirectory,
   until,
 } from "@kvorum/testkit";
+import { Client, grpcConnector, kv, WatchConnection } from "@kvorum/transport";
 
 const KEY = Buffer.from("a");
 const rotation = (first: number) => [0, 1, 2].map((step) => (first + step) % 3);

@@ -51,7 +51,7 @@ export function buildOverlay({ baseline, candidate }: Comparison, root: string):
   // Elsewhere, the released client is part of the harness and calls the candidate's members.
   for (const [name, currentName] of [
     ["library", "library"],
-    ["client", "client"],
+    ["client", "transport"],
   ]) {
     const path = join(dirname(released(testServer)), `node_modules/@kvorum/${name}`);
     link(join(candidate.root, `node_modules/@kvorum/${currentName}`), path);

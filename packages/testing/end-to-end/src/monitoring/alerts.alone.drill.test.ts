@@ -11,7 +11,7 @@ import { assertFeature } from "@kvorum/base";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { Etcd } from "@kvorum/library";
 import { etcdserverpb } from "@kvorum/proto";
-import type { Extension, ExtensionHost } from "@kvorum/server-core/extension";
+import type { Extension, ExtensionHost } from "@kvorum/server/extension";
 import {
   clusterPrograms,
   freePorts,

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Client, kv } from "@kvorum/client";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { Etcd } from "@kvorum/library";
 import { HANG_LIMIT_MS, kvorumServer, MemberProcess, TemporaryDirectory } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
+import { Client, kv } from "@kvorum/transport";
 import { eventually } from "./drill.ts";
 
 test("a compaction during the writes", async (t) => {

@@ -2,8 +2,8 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { kv, lease } from "@kvorum/client";
 import { type MemberProcess, repositoryRoot, ServerChild, until } from "@kvorum/testkit";
+import { kv, lease } from "@kvorum/transport";
 import { clientOf, startWithConsul } from "./stored-release.ts";
 
 const NODE_KEY = "kvorum/catalog/nodes/h1";

@@ -9,7 +9,6 @@ import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { type Credentials, cluster } from "@kvorum/client";
 import {
   HANG_LIMIT_MS,
   kvorumServer,
@@ -18,6 +17,7 @@ import {
   TemporaryDirectory,
   until,
 } from "@kvorum/testkit";
+import { type Credentials, cluster } from "@kvorum/transport";
 import { corrupt } from "../recovery/damage.ts";
 import { addExternalNode } from "./external-node.ts";
 import { addFailedHost } from "./failed-host.ts";

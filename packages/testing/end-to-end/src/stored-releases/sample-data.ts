@@ -1,7 +1,7 @@
 /** Populates a member with every kind of data that clients can store. */
 
-import { auth, type Client, kv, lease } from "@kvorum/client";
 import { authpb, etcdserverpb } from "@kvorum/proto";
+import { auth, type Client, kv, lease } from "@kvorum/transport";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 /** Long enough that the leases have not expired when a later release opens the data. */

@@ -4,7 +4,7 @@
  * what a later release serves.
  */
 
-import { auth, type Client, cluster, kv, lease, maintenance } from "@kvorum/client";
+import { auth, type Client, cluster, kv, lease, maintenance } from "@kvorum/transport";
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("base64");

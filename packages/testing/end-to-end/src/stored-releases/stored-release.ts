@@ -10,8 +10,8 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Client, type Credentials, grpcConnector } from "@kvorum/client";
 import { freePorts, MemberProcess, repositoryRoot, type ServerCommand } from "@kvorum/testkit";
+import { Client, type Credentials, grpcConnector } from "@kvorum/transport";
 
 export const RELEASES_FOLDER: string = join(
   repositoryRoot,

@@ -11,7 +11,7 @@
 
 import { bytesToHex, bytesToLatin1 } from "@kvorum/base";
 import { authpb, DecodeError, errorTable, etcdserverpb } from "@kvorum/proto";
-import { expectedRejection, type KnownUser, span } from "@kvorum/server-core/authorization-oracle";
+import { expectedRejection, type KnownUser, span } from "@kvorum/server/authorization-oracle";
 import { type Auth, AuthField, type CommittedEntry, type Store } from "@kvorum/store";
 import { followEntries } from "./applied-entries.ts";
 import { type KeyRequest, needOf } from "./key-requests.ts";

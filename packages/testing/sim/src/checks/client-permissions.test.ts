@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { span } from "@kvorum/server-core/authorization-oracle";
+import { span } from "@kvorum/server/authorization-oracle";
 import { type Call, HistoryRecorder } from "@kvorum/testkit";
 import { codecs } from "../cluster/rpc.ts";
 import type { AuthState } from "./auth-states.ts";

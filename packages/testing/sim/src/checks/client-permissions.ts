@@ -7,7 +7,7 @@
  */
 
 import { errorTable } from "@kvorum/proto";
-import { expectedRejection } from "@kvorum/server-core/authorization-oracle";
+import { expectedRejection } from "@kvorum/server/authorization-oracle";
 import type { Operation } from "@kvorum/testkit";
 import type { AuthStates } from "./auth-states.ts";
 import { type KeyRequest, mayBeStale, needOf } from "./key-requests.ts";

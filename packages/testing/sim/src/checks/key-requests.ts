@@ -2,7 +2,7 @@
 
 import { bytesToLatin1 } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
-import { type Access, type Need, span } from "@kvorum/server-core/authorization-oracle";
+import { type Access, type Need, span } from "@kvorum/server/authorization-oracle";
 
 export type KeyRequest =
   | { readonly method: "Range"; readonly request: etcdserverpb.RangeRequest }

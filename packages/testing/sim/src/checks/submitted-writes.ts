@@ -7,7 +7,7 @@
 import { bytesToLatin1 } from "@kvorum/base";
 import { PendingRequests, type RequestOrigin } from "@kvorum/member";
 import { type Message, MessageType, type RawNode } from "@kvorum/raft";
-import type { Member } from "@kvorum/server-core/member";
+import type { Member } from "@kvorum/server/member";
 import { type CommittedEntry, EntryParser } from "@kvorum/store";
 import { isAbandoned } from "../cluster/calls.ts";
 import { followEntries } from "./applied-entries.ts";

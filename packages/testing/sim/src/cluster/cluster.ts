@@ -12,7 +12,7 @@ import {
   newBootstrap,
   OutdatedRelease,
   SERVER_VERSION,
-} from "@kvorum/server-core/member";
+} from "@kvorum/server/member";
 import { StorageError } from "@kvorum/storage";
 import { type CrashKind, MemberDisk } from "../environment/disk.ts";
 import { StoredContent } from "../environment/engine.ts";

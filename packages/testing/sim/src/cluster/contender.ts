@@ -5,7 +5,7 @@
 
 import { bytesToLatin1, EMPTY_BYTES, latin1ToBytes, type SeededRandom } from "@kvorum/base";
 import { etcdserverpb as pb, v3electionpb, v3lockpb } from "@kvorum/proto";
-import type { Member } from "@kvorum/server-core/member";
+import type { Member } from "@kvorum/server/member";
 import type { Call, HistoryRecorder } from "@kvorum/testkit";
 import type { ClientConnection } from "./calls.ts";
 import type { SimulatedCluster, SimulatedMember } from "./cluster.ts";

@@ -21,7 +21,7 @@ import {
   peerServices,
   type Services,
   SignedTokens,
-} from "@kvorum/server-core/member";
+} from "@kvorum/server/member";
 import type { FileSystem } from "@kvorum/storage";
 import type { MemberDisk } from "../environment/disk.ts";
 import type { StoredContent } from "../environment/engine.ts";

@@ -4,7 +4,7 @@
  */
 
 import { RawNode } from "@kvorum/raft";
-import type { Member } from "@kvorum/server-core/member";
+import type { Member } from "@kvorum/server/member";
 
 export function captureNode(member: Member): RawNode {
   const original = RawNode.prototype.status;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Waiter } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
-import type { Member } from "@kvorum/server-core/member";
+import type { Member } from "@kvorum/server/member";
 import { type ApplyOutcome, RequestField } from "@kvorum/store";
 import { checkRedirectedWrites } from "./redirected-writes.ts";
 

@@ -5,7 +5,7 @@
 
 import { assert } from "@kvorum/base";
 import type { RawNode } from "@kvorum/raft";
-import type { Member } from "@kvorum/server-core/member";
+import type { Member } from "@kvorum/server/member";
 
 /** The errors after which Go's client or Kvorum's sends a write again. */
 const RETRIED_ERRORS = new Set(["Redirected", "ContextDeadlineExceeded", "NoLeader"]);

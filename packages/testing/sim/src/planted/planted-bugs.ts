@@ -9,7 +9,7 @@ import { bytesToLatin1 } from "@kvorum/base";
 import { PendingRequests } from "@kvorum/member";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { type Message, MessageType, RawNode } from "@kvorum/raft";
-import { Member } from "@kvorum/server-core/member";
+import { Member } from "@kvorum/server/member";
 import { type AppliedMarker, SyncProgress, systemCodeOf, Wal } from "@kvorum/storage";
 import { Store, WatchHub } from "@kvorum/store";
 import { ClientConnection, ServerStream } from "../cluster/calls.ts";

@@ -1,7 +1,7 @@
 /** Runs an extension in a simulated process, with the lifecycle that a member provides. */
 
 import { FeatureAssertionError } from "@kvorum/base";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { MetricsRegistry } from "@kvorum/telemetry";
 import type { SimulatedProcess } from "./process.ts";
 

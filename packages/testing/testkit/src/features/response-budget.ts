@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import type { TestContext } from "node:test";
 import { until } from "@kvorum/base/testing";
 import { extensions as shipped } from "@kvorum/features";
-import type { BufferBudget, BufferHolder, Extension } from "@kvorum/server-core/extension";
+import type { BufferBudget, BufferHolder, Extension } from "@kvorum/server/extension";
 
 const LIMIT_BYTES = 64 << 20;
 

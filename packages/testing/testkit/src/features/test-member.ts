@@ -5,8 +5,8 @@ import { freePorts, HANG_LIMIT_MS } from "@kvorum/base/testing";
 import { extensions as shipped } from "@kvorum/features";
 import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import { Etcd } from "@kvorum/library";
-import { decideStart, type RunningServer, startServer } from "@kvorum/server-core";
-import type { Extension } from "@kvorum/server-core/extension";
+import { decideStart, type RunningServer, startServer } from "@kvorum/server";
+import type { Extension } from "@kvorum/server/extension";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
 
 export interface TestMemberOptions {

@@ -5,10 +5,10 @@
 
 import { type Random, utf8ToBytes } from "@kvorum/base";
 import type { FakeTime } from "@kvorum/base/testing";
-import { ClientError, type Method, type WatchResponse } from "@kvorum/client";
 import type { UnaryCall } from "@kvorum/http2";
 import { GrpcStatus, type Init, type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { type LoggedEvent, ReferenceModel } from "@kvorum/testkit";
+import { ClientError, type Method, type WatchResponse } from "@kvorum/transport";
 import type { KeyRange } from "../../grpc/key-range.ts";
 import type { KvService } from "../../grpc/kv-service.ts";
 import type { LeasingCluster, RecordWatch } from "../leasing-cluster.ts";

@@ -15,7 +15,7 @@ import {
   TlsRejected,
   toProtocol,
   toServerConfig,
-} from "@kvorum/server-core/settings";
+} from "@kvorum/server/settings";
 import type { Member } from "@kvorum/store";
 import type { Peers } from "./restored-member.ts";
 

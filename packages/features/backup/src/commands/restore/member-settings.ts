@@ -10,7 +10,7 @@ import {
   settingsOfText,
 } from "@kvorum/feature-kit/member-settings";
 import { newCluster, parseRelease, type RestoreTarget } from "@kvorum/offline";
-import { adjustAdvertised, readConfigText } from "@kvorum/server-core/settings";
+import { adjustAdvertised, readConfigText } from "@kvorum/server/settings";
 import { NodeFileSystem } from "@kvorum/storage";
 import type { Member } from "@kvorum/store";
 

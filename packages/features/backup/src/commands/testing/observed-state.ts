@@ -2,10 +2,10 @@
 
 import type { OfflineStore } from "@kvorum/archive";
 import { EMPTY_BYTES } from "@kvorum/base";
-import { auth, lease, maintenance } from "@kvorum/client";
 import type { Etcd } from "@kvorum/library";
 import { leasepb } from "@kvorum/proto";
 import { finishSteps, readKeyspaceImage } from "@kvorum/store";
+import { auth, lease, maintenance } from "@kvorum/transport";
 
 /**
  * Leases with IDs below this value expire at an unpredictable time. Their keys are still checked

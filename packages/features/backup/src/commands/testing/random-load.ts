@@ -5,9 +5,9 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { SeededRandom } from "@kvorum/base";
-import { auth, ClientError, kv, lease, maintenance } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import type { Cluster, ClusterMember } from "@kvorum/testkit";
+import { auth, ClientError, kv, lease, maintenance } from "@kvorum/transport";
 import { FIRST_LASTING_LEASE, type ObservedState, observeMember } from "./observed-state.ts";
 
 export const ROOT = { user: "root", password: "pw" };

@@ -4,7 +4,7 @@
  */
 
 import { etcdserverpb, type raftpb } from "@kvorum/proto";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { type LogRetention, purgeSegments, Wal } from "@kvorum/storage";
 import {
   type FaultWorld,

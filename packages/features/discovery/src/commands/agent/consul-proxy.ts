@@ -14,8 +14,8 @@ import { pipeline } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { joinSignals } from "@kvorum/base/system";
 import type { HostPort } from "@kvorum/catalog";
-import { referencedTimers } from "@kvorum/client";
 import { abortResponse, HttpClient, MemberMonitor } from "@kvorum/net";
+import { referencedTimers } from "@kvorum/transport";
 import {
   AUTHORIZE_PARAMETER,
   NODE_ADDRESS_HEADER,

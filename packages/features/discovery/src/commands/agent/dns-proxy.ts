@@ -2,8 +2,8 @@
 
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { formatAddress, type HostPort } from "@kvorum/catalog";
-import { referencedTimers } from "@kvorum/client";
 import { MemberMonitor } from "@kvorum/net";
+import { referencedTimers } from "@kvorum/transport";
 import { MIN_UDP_BYTES } from "../../dns/limits.ts";
 import { Forwarder } from "../../dns/transport/forwarder.ts";
 import { listen } from "../../dns/transport/listen.ts";

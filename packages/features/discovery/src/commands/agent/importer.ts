@@ -18,9 +18,9 @@ import {
   remotePrefix,
   SERVICES_PREFIX,
 } from "@kvorum/catalog";
-import { ClientError, systemClock } from "@kvorum/client";
 import { type Etcd, type LockHandle, Mutex, type Operation } from "@kvorum/library";
 import { CatalogFollower, unlessDenied } from "@kvorum/library/catalog";
+import { ClientError, systemClock } from "@kvorum/transport";
 import { Wakeup } from "../../wakeup.ts";
 import { findLayout } from "../catalog-session.ts";
 import type { ImportConfig } from "./config.ts";

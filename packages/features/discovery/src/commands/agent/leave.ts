@@ -6,8 +6,8 @@
 
 import { referencedTimers } from "@kvorum/base/system";
 import { decodeNode, type NodeRecord, nodeKey, retainedNodeKey } from "@kvorum/catalog";
-import { ClientError, pause } from "@kvorum/client";
 import type { Etcd, Lease } from "@kvorum/library";
+import { ClientError, pause } from "@kvorum/transport";
 import type { Log } from "./retry.ts";
 
 const LEAVE_TIMEOUT_MS = 5000;

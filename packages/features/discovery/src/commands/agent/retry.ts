@@ -2,8 +2,8 @@
 
 import { backoff } from "@kvorum/base";
 import { onAbortUntil } from "@kvorum/base/system";
-import { ClientError, pause, referencedTimers } from "@kvorum/client";
 import { LeaseLostError } from "@kvorum/library";
+import { ClientError, pause, referencedTimers } from "@kvorum/transport";
 
 const MIN_BACKOFF_MS = 250;
 const MAX_BACKOFF_MS = 5000;

@@ -1,10 +1,10 @@
 import { setMaxListeners } from "node:events";
 import { decodeTextFile } from "@kvorum/base";
-import { pause, type ReadTls, referencedTimers } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import type { Etcd } from "@kvorum/library";
 import { keepingLastValid, TlsInputError, watchTlsFiles } from "@kvorum/net";
+import { pause, type ReadTls, referencedTimers } from "@kvorum/transport";
 import { defineCatalogRun } from "../catalog-session.ts";
 import { type ImportConfig, parseImportFlag } from "./config.ts";
 import { type LoadedConfig, readConfig, readFile } from "./files.ts";

@@ -8,7 +8,7 @@ import {
   type ExtensionHost,
   type HttpExchange,
   passwordCredentials,
-} from "@kvorum/server-core/extension";
+} from "@kvorum/server/extension";
 import type { Query } from "./query.ts";
 
 /**

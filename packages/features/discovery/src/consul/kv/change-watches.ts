@@ -1,7 +1,7 @@
 /** The watches of blocking KV queries. A user's queries for the same keys share one watch. */
 
-import { watchMethod } from "@kvorum/client";
 import { Calls, type Interval, Problem, toRequest } from "@kvorum/feature-kit";
+import { watchMethod } from "@kvorum/transport";
 import { idOfIntervals } from "./index-table.ts";
 
 /** Receives the error of the watch, or undefined after a change. */

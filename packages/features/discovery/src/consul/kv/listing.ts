@@ -3,9 +3,9 @@
  * the audit log and rate limits apply to it. A listing that is sent whole is kept for further reads.
  */
 
-import { kv, pause } from "@kvorum/client";
 import { checkReadable, isProblem, openView, toRequest } from "@kvorum/feature-kit";
 import { mvccpb, Reader } from "@kvorum/proto";
+import { kv, pause } from "@kvorum/transport";
 import { JsonList } from "../http/json-list.ts";
 import type { ConsulRequest, JsonBody } from "../http/route.ts";
 import {

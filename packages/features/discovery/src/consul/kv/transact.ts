@@ -1,5 +1,5 @@
-import { kv } from "@kvorum/client";
 import { isProblem, linearize, ofKey, ofPrefix, Problem } from "@kvorum/feature-kit";
+import { kv } from "@kvorum/transport";
 import { httpError } from "../errors.ts";
 import type { ConsulRequest } from "../http/route.ts";
 import { MAX_KV_ATTEMPTS } from "../limits.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import type { Etcd } from "@kvorum/library";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { INDEX_FLOOR_RETRY_MS } from "../limits.ts";
 import { IndexFloor } from "./index-floor.ts";
 

@@ -7,7 +7,7 @@
 import type { Timers } from "@kvorum/base";
 import { INDEX_FLOOR_KEY } from "@kvorum/catalog";
 import type { Etcd } from "@kvorum/library";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { Wakeup } from "../../wakeup.ts";
 import { INDEX_FLOOR_RETRY_MS } from "../limits.ts";
 

@@ -1,7 +1,6 @@
 /** `/v1/kv/`. */
 
 import { INDEX_FLOOR_KEY } from "@kvorum/catalog";
-import { kv } from "@kvorum/client";
 import {
   type Interval,
   isProblem,
@@ -12,7 +11,8 @@ import {
   permittedParts,
 } from "@kvorum/feature-kit";
 import type { mvccpb } from "@kvorum/proto";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { kv } from "@kvorum/transport";
 import { httpError } from "../errors.ts";
 import type { BlockingQueries } from "../http/blocking.ts";
 import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";

@@ -1,7 +1,7 @@
 /** `/v1/agent/members`: the members as Consul's servers, and the hosts with `kvorum agent` as its clients. */
 
 import { parseAddress } from "@kvorum/catalog";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { jsonReply, type Route } from "../http/route.ts";
 import type { CatalogReader } from "./catalog-reader.ts";
 

@@ -2,12 +2,12 @@
 
 import { randomUUID } from "node:crypto";
 import { INDEX_FLOOR_KEY, isAgentRecord } from "@kvorum/catalog";
-import { kv, lease as leases } from "@kvorum/client";
 import { linearize, Problem, parseJsonBody } from "@kvorum/feature-kit";
 import { localClient } from "@kvorum/feature-kit/local-client";
 import type { Etcd } from "@kvorum/library";
 import { CatalogFollower } from "@kvorum/library/catalog";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { kv, lease as leases } from "@kvorum/transport";
 import { catchUp } from "../../member/api/visible-catalog.ts";
 import { httpError } from "../errors.ts";
 import { type BlockingQueries, untilNotified } from "../http/blocking.ts";

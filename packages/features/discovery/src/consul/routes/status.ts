@@ -1,6 +1,6 @@
 /** `/v1/status/`. As in Consul, these routes need no token. */
 
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { jsonReply, type Route } from "../http/route.ts";
 
 export function statusRoutes(host: ExtensionHost): Route[] {

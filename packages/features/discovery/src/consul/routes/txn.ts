@@ -1,7 +1,7 @@
 /** `/v1/txn`, for KV operations. */
 
 import { ofKey, ofPrefix } from "@kvorum/feature-kit";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
 import { parse } from "lossless-json";
 import { httpError } from "../errors.ts";
 import type { ConsulRequest, Reply, Route } from "../http/route.ts";

@@ -4,11 +4,11 @@
  * so members can work concurrently, and one can finish what another has started.
  */
 
-import { kv, lease as leases, pause } from "@kvorum/client";
 import { type Caller, Calls, intersect, isProblem, keyAfter, ofPrefix } from "@kvorum/feature-kit";
 import type { CatalogFollower } from "@kvorum/library/catalog";
 import type { Init, etcdserverpb as pb } from "@kvorum/proto";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { kv, lease as leases, pause } from "@kvorum/transport";
 import { VisibleCatalog } from "../../member/api/visible-catalog.ts";
 import { decodeEntry, encodeContent } from "../kv/entry.ts";
 import { isUnchanged, Snapshot } from "../kv/snapshot.ts";

@@ -5,7 +5,7 @@ import { createServer, request as httpRequest, type IncomingHttpHeaders } from "
 import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import { until } from "@kvorum/base/testing";
-import type { Extension } from "@kvorum/server-core/extension";
+import type { Extension } from "@kvorum/server/extension";
 import { startTestMember } from "@kvorum/testkit/features";
 
 export interface Sent {

@@ -6,10 +6,10 @@
 import { type SeededRandom, utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { CATALOG_ROOT, CatalogView, DEFAULT_LAYOUT } from "@kvorum/catalog";
-import { pause } from "@kvorum/client";
 import { CompactedError, type Etcd } from "@kvorum/library";
 import { CatalogFollower } from "@kvorum/library/catalog";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { pause } from "@kvorum/transport";
 import { Wakeup } from "../../wakeup.ts";
 import { BlockingQueries } from "../http/blocking.ts";
 import { Query } from "../http/query.ts";

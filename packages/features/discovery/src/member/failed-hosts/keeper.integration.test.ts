@@ -13,10 +13,10 @@ import {
   retainedInstanceKey,
   retainedNodeKey,
 } from "@kvorum/catalog";
-import { referencedTimers, systemClock } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import { CatalogFollower } from "@kvorum/library/catalog";
 import { kvorumServer, MemberProcess, until } from "@kvorum/testkit";
+import { referencedTimers, systemClock } from "@kvorum/transport";
 import { announceLeave } from "../../commands/agent/leave.ts";
 import { FailedHostKeeper } from "./keeper.ts";
 

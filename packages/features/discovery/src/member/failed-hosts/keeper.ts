@@ -6,10 +6,10 @@
 
 import type { Clock, Timers } from "@kvorum/base";
 import { type CatalogChange, type CatalogView, DEFAULT_DEREGISTER_AFTER_MS } from "@kvorum/catalog";
-import { ClientError, pause } from "@kvorum/client";
 import { localClient } from "@kvorum/feature-kit/local-client";
 import type { Etcd } from "@kvorum/library";
-import { type ExtensionHost, SharedKey } from "@kvorum/server-core/extension";
+import { type ExtensionHost, SharedKey } from "@kvorum/server/extension";
+import { ClientError, pause } from "@kvorum/transport";
 import { Wakeup } from "../../wakeup.ts";
 import { sweepPeriodically } from "../leftover-keys.ts";
 import { type RetentionWrite, retentionWrites } from "./retention.ts";

@@ -1,8 +1,8 @@
 /** Collects the additional evidence for `kvorum doctor --migration`. */
 
-import { ClientError } from "@kvorum/client";
 import type { Progress } from "@kvorum/command-kit";
 import type { Etcd } from "@kvorum/library";
+import { ClientError } from "@kvorum/transport";
 import type { MigrationEvidence } from "../../evidence/evidence.ts";
 import { scanKeys } from "../../evidence/key-scan.ts";
 import { LiveSizeTally } from "../../evidence/store-size.ts";

@@ -1,7 +1,7 @@
 /** Collects evidence from a cluster through its client ports. It works with Go members too. */
 
-import { EndpointError, parseEndpoint, pause } from "@kvorum/client";
 import type { Session } from "@kvorum/feature-kit/command";
+import { EndpointError, parseEndpoint, pause } from "@kvorum/transport";
 import { readCallers } from "../../evidence/callers.ts";
 import {
   type CertificateEvidence,

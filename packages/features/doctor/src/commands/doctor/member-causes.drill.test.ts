@@ -9,7 +9,6 @@ import { readFileSync } from "node:fs";
 import { setPriority } from "node:os";
 import { join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
-import { WatchConnection } from "@kvorum/client";
 import {
   freePorts,
   kvorumServer,
@@ -23,6 +22,7 @@ import {
   TemporaryDirectory,
 } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
+import { WatchConnection } from "@kvorum/transport";
 import { connect, doctor, during, expectFinding, TIMEOUTS, times } from "../../testing/doctor.ts";
 
 const MEGABYTE = "x".repeat(1_000_000);

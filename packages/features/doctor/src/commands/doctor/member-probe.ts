@@ -3,13 +3,13 @@
  * a login or a quorum.
  */
 
-import { addressText, ClientError, endpointUrl, parseEndpoint, usesTls } from "@kvorum/client";
 import { type Connection, withSystemCas } from "@kvorum/connection";
 import { readMetrics, readSettings } from "@kvorum/feature-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import type { Etcd } from "@kvorum/library";
 import { HttpClient } from "@kvorum/net";
 import type { etcdserverpb } from "@kvorum/proto";
+import { addressText, ClientError, endpointUrl, parseEndpoint, usesTls } from "@kvorum/transport";
 import {
   type Evidence,
   type ListedMember,

@@ -3,9 +3,9 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KVORUM_VERSION } from "@kvorum/base";
-import { EndpointError } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode, errnoText } from "@kvorum/command-kit";
 import { type Block, defineRun, jsonText, type Session } from "@kvorum/feature-kit/command";
+import { EndpointError } from "@kvorum/transport";
 import { type Diagnosis, diagnose } from "../../diagnose.ts";
 import type { Evidence } from "../../evidence/evidence.ts";
 import { withoutKeys } from "../../evidence/write-sample.ts";

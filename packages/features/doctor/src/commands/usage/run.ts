@@ -2,10 +2,10 @@
 
 import { isUtf8 } from "node:buffer";
 import { formatSize, GrpcStatus, latin1ToBytes } from "@kvorum/base";
-import { ClientError } from "@kvorum/client";
 import { badArguments } from "@kvorum/command-kit";
 import { type KeyUsage, USAGE_CALL, USAGE_LIMITS, type Usage } from "@kvorum/feature-kit";
 import { adminMethod, type Block, defineRun, type Session } from "@kvorum/feature-kit/command";
+import { ClientError } from "@kvorum/transport";
 import { scanInPages } from "./paged-scan.ts";
 
 export const run = defineRun(async (session) => {

@@ -1,7 +1,6 @@
 /** Compares two states of the cluster's history. */
 
 import { compareBytes } from "@kvorum/base";
-import type { Client } from "@kvorum/client";
 import type { Interval } from "@kvorum/feature-kit";
 import {
   entriesAt,
@@ -11,6 +10,7 @@ import {
   statesBetween,
 } from "@kvorum/feature-kit/command";
 import type { mvccpb } from "@kvorum/proto";
+import type { Client } from "@kvorum/transport";
 
 type Entry = mvccpb.KeyValue | undefined;
 

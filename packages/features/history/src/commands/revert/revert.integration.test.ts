@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { kv, lease as leases } from "@kvorum/client";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { Etcd } from "@kvorum/library";
 import { clusterPrograms, MemberProcess, skipWithoutPrograms, until } from "@kvorum/testkit";
 import { enableAuth, printedCommand, runKvorum, startWithApi } from "@kvorum/testkit/features";
+import { kv, lease as leases } from "@kvorum/transport";
 
 const env = { ETCDCTL_DIAL_TIMEOUT: "60s", ETCDCTL_COMMAND_TIMEOUT: "60s" };
 

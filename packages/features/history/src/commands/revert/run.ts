@@ -1,7 +1,6 @@
 /** `kvorum revert` */
 
 import { textToBytes } from "@kvorum/base";
-import { type Client, ClientError } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { type Interval, ofKey, ofPrefix } from "@kvorum/feature-kit";
 import {
@@ -17,6 +16,7 @@ import {
   type Session,
   suggest,
 } from "@kvorum/feature-kit/command";
+import { type Client, ClientError } from "@kvorum/transport";
 import { prefixHint } from "../prefix-hint.ts";
 import { keepingNew, type PastPair, pairsBetween } from "./pairs.ts";
 import { readableRevision, revisionsAt } from "./source-revision.ts";

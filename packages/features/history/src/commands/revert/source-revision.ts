@@ -1,10 +1,10 @@
 /** Finds the revision from which a revert reads its values. */
 
 import { GrpcStatus } from "@kvorum/base";
-import { type Client, ClientError, kv } from "@kvorum/client";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import { ofKey, type PossibleRevisions, toRequest } from "@kvorum/feature-kit";
 import { adminMethod, type Session } from "@kvorum/feature-kit/command";
+import { type Client, ClientError, kv } from "@kvorum/transport";
 import { TIMES_CALL, type TimesResponse } from "../../times-call.ts";
 import { connect, endpointUrls, escapeBytes, StatusError } from "../plain-api.ts";
 import { readAt, reasonWithoutTimes, watchUntil } from "../watch-source.ts";

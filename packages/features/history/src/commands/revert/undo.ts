@@ -1,7 +1,6 @@
 /** `--undo`: selects the writes of certain revisions, but not those of other clients in between. */
 
 import { bytesToLatin1 } from "@kvorum/base";
-import type { Client } from "@kvorum/client";
 import { badArguments } from "@kvorum/command-kit";
 import { type Interval, toRequest } from "@kvorum/feature-kit";
 import {
@@ -12,6 +11,7 @@ import {
   skippingQueue,
   transactionsOf,
 } from "@kvorum/feature-kit/command";
+import type { Client } from "@kvorum/transport";
 import { watchUntil } from "../watch-source.ts";
 import { type PastPair, pairOf } from "./pairs.ts";
 

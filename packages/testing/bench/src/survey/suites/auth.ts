@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
-import { auth, kv } from "@kvorum/client";
 import { authpb } from "@kvorum/proto";
+import { auth, kv } from "@kvorum/transport";
 import type { Grpc } from "../grpc-client.ts";
 import { base64, jsonRange } from "../json-gateway.ts";
 import { bytes, keyOf, prefixRange, repeat, VALUE } from "../loops.ts";

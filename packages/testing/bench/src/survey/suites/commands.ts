@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { copyFileSync, readFileSync, rmSync } from "node:fs";
-import { kv } from "@kvorum/client";
 import { until } from "@kvorum/testkit";
+import { kv } from "@kvorum/transport";
 import { awaitMarkers } from "../http-client.ts";
 import { bytes, keyOf, repeat, VALUE } from "../loops.ts";
 import { GO_COMMANDS, type RunOptions } from "../side.ts";

@@ -1,10 +1,10 @@
 /** Keys, watches, leases and locks over gRPC. The member's CPU time counts. */
 
 import assert from "node:assert/strict";
-import { kv, lease, maintenance, watchMethod } from "@kvorum/client";
 import { type Init, v3electionpb, v3lockpb } from "@kvorum/proto";
 import * as pb from "@kvorum/proto/etcdserverpb";
 import { until } from "@kvorum/testkit";
+import { kv, lease, maintenance, watchMethod } from "@kvorum/transport";
 import { countdown, type Grpc } from "../grpc-client.ts";
 import { bytes, keyOf, list, prefixRange, repeat, VALUE } from "../loops.ts";
 import type { Suite } from "../suite.ts";

@@ -2,8 +2,8 @@
 
 import type { IncomingMessage } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { kv } from "@kvorum/client";
 import { findProgram } from "@kvorum/testkit";
+import { kv } from "@kvorum/transport";
 import type { Grpc } from "../grpc-client.ts";
 import { awaitMarkers, bodyOf, type Http } from "../http-client.ts";
 import { base64, jsonRange } from "../json-gateway.ts";

@@ -1,6 +1,6 @@
 /** Each server's proxies in front of a Go member. Only the proxy's CPU time counts. */
 
-import { kv } from "@kvorum/client";
+import { kv } from "@kvorum/transport";
 import { startProxy } from "../../scenarios/proxy-process.ts";
 import { Grpc } from "../grpc-client.ts";
 import { bytes, keyOf, prefixRange, repeat } from "../loops.ts";

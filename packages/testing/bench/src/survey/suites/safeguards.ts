@@ -3,8 +3,8 @@
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { connect, createSecureContext } from "node:tls";
-import { kv } from "@kvorum/client";
 import { freePorts, OpensslCa } from "@kvorum/testkit";
+import { kv } from "@kvorum/transport";
 import { openFilesLimit } from "../../process-usage.ts";
 import { bytes, keyOf, repeat, VALUE } from "../loops.ts";
 import type { Side } from "../side.ts";

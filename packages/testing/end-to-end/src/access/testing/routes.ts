@@ -1,6 +1,6 @@
 /** Reads the member's route tables, and builds a request for each route that passes validation. */
 
-import { gatewayMethods, jsonToProto } from "@kvorum/server-core/extension";
+import { gatewayMethods, jsonToProto } from "@kvorum/server/extension";
 import type { Site } from "./site.ts";
 
 export interface TestedRoute {

@@ -8,8 +8,8 @@ import { freePorts } from "@kvorum/base/testing";
 import { CONSUL_ROUTES } from "@kvorum/discovery";
 import { extensions } from "@kvorum/features";
 import { Pki, type TestCertificate } from "@kvorum/net/testing";
-import type { RunningServer } from "@kvorum/server-core";
-import type { Extension, ExtensionHost } from "@kvorum/server-core/extension";
+import type { RunningServer } from "@kvorum/server";
+import type { Extension, ExtensionHost } from "@kvorum/server/extension";
 import { enableAuth, startTestMember } from "@kvorum/testkit/features";
 
 /** Stored in every key space. Only root may see it. */

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { CONSUL_ROUTES } from "@kvorum/discovery";
 import { extensions } from "@kvorum/features";
-import type { Extension, ExtensionHost } from "@kvorum/server-core/extension";
+import type { Extension, ExtensionHost } from "@kvorum/server/extension";
 import { freePorts, TemporaryDirectory } from "@kvorum/testkit";
 import { startTestMember } from "@kvorum/testkit/features";
 import type { TestedRoute } from "../../access/testing/routes.ts";
