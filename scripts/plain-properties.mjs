@@ -29,7 +29,7 @@ const HOT_PATH = [
   "member/src/(disk/backend-commits|raft-event-handler).ts",
   "peer/src/transport/(?!peer-client|transport-context|url-rotation)",
   "raft/src/",
-  "server/src/services/(call-waiter|client-requests).ts",
+  "server/src/(calls/call-waiter|metrics/client-requests).ts",
   "storage/src/(backend|wal)/",
   "store/src/(apply|kv|lease|log-entry|mvcc|watch)/",
   "telemetry/src/metrics/",

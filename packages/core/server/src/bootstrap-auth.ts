@@ -8,9 +8,9 @@ import { decodeTextFile, MEMBER_REQUESTER, type Timers } from "@kvorum/base";
 import type { GrpcRoutes } from "@kvorum/http2";
 import { errorTable, GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
 import type { Logger } from "@kvorum/telemetry";
+import { LocalCall, LocalCallError } from "./calls/local-call.ts";
 import type { GrpcMember } from "./member/grpc-member.ts";
 import { StartRefused } from "./process/startup-error.ts";
-import { LocalCall, LocalCallError } from "./services/local-call.ts";
 
 const ROOT = "root";
 /** The limit of bcrypt. */

@@ -9,12 +9,14 @@ import type { Clock, Timers } from "@kvorum/base";
 import type { GrpcRoutes } from "@kvorum/http2";
 import { requestTimeoutMs } from "@kvorum/member";
 import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
+import { CallLog } from "./calls/slow-calls.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { gatewayLimits } from "./gateway/limits.ts";
 import { GatewayWebSockets } from "./gateway/web-socket.ts";
 import type { AccessRules } from "./http/access-layer.ts";
 import { BrowserGuard } from "./http/browser-guard.ts";
+import { evictionReporter, HttpBuffers } from "./http/buffers/http-buffers.ts";
 import { type ProcessView, respondDebugVars } from "./http/debug-vars.ts";
 import {
   clientFrontend,
@@ -24,7 +26,6 @@ import {
   peerFrontend,
 } from "./http/frontends.ts";
 import { type HealthCheck, HealthEndpoints } from "./http/health.ts";
-import { evictionReporter, HttpBuffers } from "./http/http-buffers.ts";
 import { HttpEndpoint } from "./http/http-endpoint.ts";
 import { MAX_BODY_BYTES, MAX_QUEUED_OUTPUT_BYTES } from "./http/limits.ts";
 import type { MemberProbe } from "./http/member-probe.ts";
@@ -34,7 +35,6 @@ import type { RouteHandler, RouteTable } from "./http/route-table.ts";
 import { respondVersion } from "./http/version-response.ts";
 import { processMemoryLimit } from "./memory/memory-limit.ts";
 import type { ServerMetrics } from "./metrics/families.ts";
-import { CallLog } from "./services/slow-calls.ts";
 
 /** The amount by which the gRPC receive limit exceeds --max-request-bytes. */
 const REQUEST_OVERHEAD_BYTES = 512 * 1024;

@@ -19,7 +19,7 @@ function publicFiles(): string[] {
   const library = readdirSync(join(types, "library"), { encoding: "utf8", recursive: true })
     .filter((file) => file.endsWith(".d.ts") && file !== "limits.d.ts")
     .map((file) => `library/${file}`);
-  const others = ["client/errors", "client/endpoint", "etcd/embed"];
+  const others = ["transport/errors", "transport/endpoint", "etcd/embed"];
   const testing = ["test-server/index", "test-server/test-etcd", "test-server/test-member"];
   return [...library.sort(), ...[...others, ...testing].map((file) => `${file}.d.ts`)];
 }

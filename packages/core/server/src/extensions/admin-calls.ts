@@ -6,8 +6,8 @@
 
 import { bytesToUtf8, GrpcStatus, messageOf, utf8ToBytes } from "@kvorum/base";
 import type { GrpcRoutes } from "@kvorum/http2";
-import type { ServedMember } from "../services/served-member.ts";
-import { GatedRoutes, learnerGate } from "../services/unary.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { GatedRoutes, learnerGate } from "../calls/unary.ts";
 
 /**
  * Handles an admin call. The handler must validate `request`, because it comes from a client. If

@@ -3,7 +3,7 @@
 import type { CallContext, Peer } from "@kvorum/http2";
 import type { Callers } from "../auth/callers.ts";
 import type { Principal } from "../auth/identity.ts";
-import { LocalCall } from "../services/local-call.ts";
+import { LocalCall } from "../calls/local-call.ts";
 import type { InterceptedRequest } from "./interceptor.ts";
 import type { Interception } from "./interceptor-chain.ts";
 

@@ -4,7 +4,7 @@ import type { Timers } from "@kvorum/base";
 import type { Logger } from "@kvorum/telemetry";
 import type { ServerConfig } from "../config/server-config.ts";
 import { bindRejection, isSecureUrl, type ServerUrl } from "../config/server-url.ts";
-import type { HttpBuffers } from "../http/http-buffers.ts";
+import type { HttpBuffers } from "../http/buffers/http-buffers.ts";
 import { HttpEndpoint } from "../http/http-endpoint.ts";
 import { plainError } from "../http/plain-response.ts";
 import { parseTarget } from "../http/request-path.ts";

@@ -24,20 +24,20 @@ import type { Counter, Gauge, Labelled, Logger, MetricsRegistry } from "@kvorum/
 import { ExtensionPeer } from "../auth/extension-peer.ts";
 import type { Identity, Principal } from "../auth/identity.ts";
 import type { Passwords } from "../auth/passwords.ts";
-import type { ServerConfig } from "../config/server-config.ts";
-import { GatewayCall } from "../gateway/gateway-call.ts";
-import type { HttpExchange } from "../http/exchange.ts";
-import type { HealthCheck } from "../http/health.ts";
-import type { HttpBuffers } from "../http/http-buffers.ts";
-import { plainError } from "../http/plain-response.ts";
-import type { RouteHandler, RouteTable } from "../http/route-table.ts";
-import type { GrpcMember, MemberEnvironment } from "../member/grpc-member.ts";
 import {
   LocalCall,
   LocalCallError,
   type LocalCallOrigin,
   type LocalStream,
-} from "../services/local-call.ts";
+} from "../calls/local-call.ts";
+import type { ServerConfig } from "../config/server-config.ts";
+import { GatewayCall } from "../gateway/gateway-call.ts";
+import type { HttpBuffers } from "../http/buffers/http-buffers.ts";
+import type { HttpExchange } from "../http/exchange.ts";
+import type { HealthCheck } from "../http/health.ts";
+import { plainError } from "../http/plain-response.ts";
+import type { RouteHandler, RouteTable } from "../http/route-table.ts";
+import type { GrpcMember, MemberEnvironment } from "../member/grpc-member.ts";
 import type { MemberTls } from "../tls/create-tls.ts";
 import { registerAdminCall } from "./admin-calls.ts";
 import { CallRequest } from "./call-request.ts";

@@ -16,7 +16,7 @@ import {
 import type { EntryTimes, Waiter } from "@kvorum/member";
 import { GrpcStatus, type RequestError } from "@kvorum/proto";
 import type { ApplyOutcome } from "@kvorum/store";
-import { InnerCall } from "../services/local-calls.ts";
+import { InnerCall } from "../calls/local-calls.ts";
 import type { WatcherAccount } from "../services/watch.ts";
 import { type Interception, rejectionText } from "./interceptor-chain.ts";
 

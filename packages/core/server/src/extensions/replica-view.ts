@@ -15,9 +15,9 @@ import {
   type Identity,
 } from "../auth/identity.ts";
 import type { Passwords } from "../auth/passwords.ts";
+import type { RemoteSender } from "../calls/local-call.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { GrpcMember } from "../member/grpc-member.ts";
-import type { RemoteSender } from "../services/local-call.ts";
 import { Accounts } from "../v2/accounts.ts";
 import { type UserAccess, UserAccessCache } from "./user-access.ts";
 

@@ -3,9 +3,9 @@
 import type { Clock, Timers } from "@kvorum/base";
 import type { Route, SlowCall } from "@kvorum/http2";
 import type { MethodDescriptor } from "@kvorum/proto";
+import type { HttpBuffers } from "../http/buffers/http-buffers.ts";
+import type { IncompleteRequests } from "../http/buffers/incomplete-requests.ts";
 import type { HttpExchange } from "../http/exchange.ts";
-import type { HttpBuffers } from "../http/http-buffers.ts";
-import type { IncompleteRequests } from "../http/incomplete-requests.ts";
 import type { JoinBudget } from "./chunk-joiner.ts";
 import type { GatewayLimits } from "./limits.ts";
 

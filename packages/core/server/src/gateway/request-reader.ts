@@ -8,7 +8,7 @@
 
 import { EMPTY_BYTES, type TimerHandle } from "@kvorum/base";
 import { GrpcStatus } from "@kvorum/proto";
-import { Upload } from "../http/upload.ts";
+import { Upload } from "../http/buffers/upload.ts";
 import type { CallOptions } from "./call-options.ts";
 import { JsonBody, JsonTooLargeError } from "./json-body.ts";
 import { JsonSyntaxError } from "./json-scanner.ts";

@@ -5,9 +5,9 @@
 
 import { concatBytes, Scheduler } from "@kvorum/base";
 import { GrpcStatus } from "@kvorum/proto";
+import { OutputStall } from "../http/buffers/output-stall.ts";
+import { UnsentOutput } from "../http/buffers/unsent-output.ts";
 import type { HttpExchange } from "../http/exchange.ts";
-import { OutputStall } from "../http/output-stall.ts";
-import { UnsentOutput } from "../http/unsent-output.ts";
 import type { CallOptions } from "./call-options.ts";
 import { ChunkJoiner } from "./chunk-joiner.ts";
 import { JsonParts, jsonChunks } from "./json-parts.ts";

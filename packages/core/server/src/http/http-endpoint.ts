@@ -12,10 +12,10 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { allowHttpHalfOpen, closeHttpServer, takenBytes } from "@kvorum/base/node-internals";
 import { RequestPipeline } from "@kvorum/net";
+import type { HttpBuffers } from "./buffers/http-buffers.ts";
+import { IncompleteHeaders } from "./buffers/incomplete-headers.ts";
 import type { HttpExchange } from "./exchange.ts";
 import type { HttpHandler } from "./frontends.ts";
-import type { HttpBuffers } from "./http-buffers.ts";
-import { IncompleteHeaders } from "./incomplete-headers.ts";
 import {
   HEADERS_TIMEOUT_MS,
   IDLE_TIMEOUT_MS,

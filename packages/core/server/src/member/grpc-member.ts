@@ -23,17 +23,17 @@ import { type Caller, canonicalRequest, type Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import { Callers } from "../auth/callers.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
+import { CallWaiter } from "../calls/call-waiter.ts";
+import { ResponseHeaders } from "../calls/response-header.ts";
+import type { ServedMember } from "../calls/served-member.ts";
 import { type Heap, HeapBudget, UNLIMITED_HEAP } from "../memory/heap-budget.ts";
 import { rejectionReporter } from "../memory/heap-warnings.ts";
+import { ClientRequests } from "../metrics/client-requests.ts";
 import type { ServerMetrics } from "../metrics/families.ts";
-import { CallWaiter } from "../services/call-waiter.ts";
-import { ClientRequests } from "../services/client-requests.ts";
-import { Redirects } from "../services/redirects.ts";
-import { RequestTiming } from "../services/request-timing.ts";
-import { ResponseHeaders } from "../services/response-header.ts";
-import { RetryTimers } from "../services/retry-timers.ts";
-import type { ServedMember } from "../services/served-member.ts";
-import { Withdrawals } from "../services/withdrawals.ts";
+import { RequestTiming } from "../metrics/request-timing.ts";
+import { Redirects } from "../redirects/redirects.ts";
+import { RetryTimers } from "../redirects/retry-timers.ts";
+import { Withdrawals } from "../redirects/withdrawals.ts";
 import { ReproposingWaiter } from "./reproposing-waiter.ts";
 
 export interface MemberSettings extends ReplicaSettings {

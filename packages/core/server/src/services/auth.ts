@@ -18,10 +18,10 @@ import { MAX_BBOLT_KEY_BYTES } from "@kvorum/storage";
 import { AuthField } from "@kvorum/store";
 import type { Passwords } from "../auth/passwords.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { failCall, GatedRoutes, orFail } from "../calls/unary.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import { fitsRole } from "./role-size.ts";
-import type { ServedMember } from "./served-member.ts";
-import { failCall, GatedRoutes, orFail } from "./unary.ts";
 
 const service = "/etcdserverpb.Auth";
 

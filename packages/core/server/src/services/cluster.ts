@@ -17,9 +17,9 @@ import {
   UrlError,
 } from "@kvorum/store";
 import { promotionCredentials } from "../auth/promotion-credentials.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { failCall, GatedRoutes, orFail } from "../calls/unary.ts";
 import type { AuthServiceOptions } from "./auth.ts";
-import type { ServedMember } from "./served-member.ts";
-import { failCall, GatedRoutes, orFail } from "./unary.ts";
 
 const service = "/etcdserverpb.Cluster";
 

@@ -8,8 +8,8 @@ import { formatVersion, isOneMinorBelow, type MinorVersion, parseVersion } from 
 import type { GrpcRoutes, UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, membershippb, RequestError } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
-import type { ServedMember } from "./served-member.ts";
-import { failCall, GatedRoutes } from "./unary.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { failCall, GatedRoutes } from "../calls/unary.ts";
 
 export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): void {
   const gated = new GatedRoutes(routes, member, "/etcdserverpb.Maintenance");

@@ -3,12 +3,12 @@
 import type { GrpcRoutes, StreamCall } from "@kvorum/http2";
 import { campaign, currentLeader, observeLeaders, proclaim, resign } from "@kvorum/locks";
 import { v3electionpb as pb, RequestError } from "@kvorum/proto";
-import { type ComposedCalls, withLease } from "./composed-calls.ts";
-import type { LeaderMonitor } from "./leader-monitor.ts";
-import type { LocalCalls } from "./local-calls.ts";
-import type { LongLivedStreams } from "./long-lived-streams.ts";
-import type { ServedMember } from "./served-member.ts";
-import { afterTokenAppliedStream, GatedRoutes, streamGate } from "./unary.ts";
+import { type ComposedCalls, withLease } from "../calls/composed-calls.ts";
+import type { LeaderMonitor } from "../calls/leader-monitor.ts";
+import type { LocalCalls } from "../calls/local-calls.ts";
+import type { LongLivedStreams } from "../calls/long-lived-streams.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { afterTokenAppliedStream, GatedRoutes, streamGate } from "../calls/unary.ts";
 
 const service = "/v3electionpb.Election";
 

@@ -13,9 +13,9 @@
 import { bytesToUtf8 } from "@kvorum/base";
 import type { GrpcRoutes, StreamCall } from "@kvorum/http2";
 import { Reader, RequestError } from "@kvorum/proto";
-import type { LongLivedStreams } from "./long-lived-streams.ts";
-import type { ServedMember } from "./served-member.ts";
-import { GatedRoutes, streamGate } from "./unary.ts";
+import type { LongLivedStreams } from "../calls/long-lived-streams.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { GatedRoutes, streamGate } from "../calls/unary.ts";
 
 const service = "/grpc.health.v1.Health";
 const SERVING = new Uint8Array([0x08, 1]);

@@ -1,19 +1,19 @@
 /** All gRPC services of one member, registered on one set of routes. */
 
 import { GrpcRoutes } from "@kvorum/http2";
+import { ComposedCalls } from "../calls/composed-calls.ts";
+import { LeaderMonitor } from "../calls/leader-monitor.ts";
+import { LongLivedStreams } from "../calls/long-lived-streams.ts";
+import type { ServedMember } from "../calls/served-member.ts";
 import { type AuthServiceOptions, registerAuth } from "./auth.ts";
 import { registerCluster } from "./cluster.ts";
-import { ComposedCalls } from "./composed-calls.ts";
 import { registerDowngrade } from "./downgrade.ts";
 import { registerElection } from "./election.ts";
 import { HealthState, registerHealth } from "./health.ts";
 import { registerKv } from "./kv.ts";
-import { LeaderMonitor } from "./leader-monitor.ts";
 import { type LeaseServiceOptions, registerLease } from "./lease.ts";
 import { registerLock } from "./lock.ts";
-import { LongLivedStreams } from "./long-lived-streams.ts";
 import { type RunSliced, registerMaintenance } from "./maintenance.ts";
-import type { ServedMember } from "./served-member.ts";
 import { registerWatch, type WatchServiceOptions, type WatchStreamsGauge } from "./watch.ts";
 
 export interface ServiceOptions

@@ -16,11 +16,7 @@ import {
   RequestField,
   txnCost,
 } from "@kvorum/store";
-import { largeReadCaller } from "./large-read-caller.ts";
-import { admitLeasedPut } from "./leased-keys.ts";
-import type { RunSliced } from "./maintenance.ts";
-import { streamRange } from "./range-stream.ts";
-import type { ServedMember } from "./served-member.ts";
+import type { ServedMember } from "../calls/served-member.ts";
 import {
   afterTokenApplied,
   failCall,
@@ -31,7 +27,11 @@ import {
   orFail,
   streamGate,
   unaryGate,
-} from "./unary.ts";
+} from "../calls/unary.ts";
+import { largeReadCaller } from "./large-read-caller.ts";
+import { admitLeasedPut } from "./leased-keys.ts";
+import type { RunSliced } from "./maintenance.ts";
+import { streamRange } from "./range-stream.ts";
 import { proposeTxn } from "./write-txn.ts";
 
 const service = "/etcdserverpb.KV";

@@ -3,8 +3,8 @@
 import type { StreamCall, UnaryCall } from "@kvorum/http2";
 import type { ChunkedCall, LargeReadCaller } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
-import type { ServedMember } from "./served-member.ts";
-import { failCall } from "./unary.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { failCall } from "../calls/unary.ts";
 
 /**
  * Adapts a gRPC call for use by a large read. The client's permissions must have been checked

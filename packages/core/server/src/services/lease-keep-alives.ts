@@ -9,8 +9,8 @@
 import { EMPTY_BYTES } from "@kvorum/base";
 import type { StreamCall } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
-import type { ServedMember } from "./served-member.ts";
-import { failStream } from "./unary.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { failStream } from "../calls/unary.ts";
 
 /**
  * Maximum number of queued requests. The client's flow-control window allows only a few hundred.

@@ -10,10 +10,10 @@ import { FakeTime } from "@kvorum/base/testing";
 import { GrpcRoutes, type UnaryHandler } from "@kvorum/http2";
 import { authpb, etcdserverpb, RequestError } from "@kvorum/proto";
 import { AuthField, RequestField } from "@kvorum/store";
+import { LeaderMonitor } from "../calls/leader-monitor.ts";
+import { LongLivedStreams } from "../calls/long-lived-streams.ts";
 import { RecordedCall, ServedMemberAlone } from "../testing/served-member-alone.ts";
-import { LeaderMonitor } from "./leader-monitor.ts";
 import { registerLease } from "./lease.ts";
-import { LongLivedStreams } from "./long-lived-streams.ts";
 
 const MANY = 5000;
 

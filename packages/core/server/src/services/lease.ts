@@ -10,15 +10,15 @@ import {
   RequestField,
   visitPackedKeys,
 } from "@kvorum/store";
+import type { LeaderMonitor } from "../calls/leader-monitor.ts";
+import type { LongLivedStreams } from "../calls/long-lived-streams.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { failCall, GatedRoutes, gateError, resumableStreamGate } from "../calls/unary.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
-import type { LeaderMonitor } from "./leader-monitor.ts";
 import { isLeaseNotFound, LeaseKeepAlives } from "./lease-keep-alives.ts";
-import type { LongLivedStreams } from "./long-lived-streams.ts";
 import { respondInChunks } from "./long-response.ts";
 import type { RunSliced } from "./maintenance.ts";
 import { runRepeatable } from "./repeatable-job.ts";
-import type { ServedMember } from "./served-member.ts";
-import { failCall, GatedRoutes, gateError, resumableStreamGate } from "./unary.ts";
 
 const service = "/etcdserverpb.Lease";
 

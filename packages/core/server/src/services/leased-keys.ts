@@ -4,8 +4,8 @@
  */
 
 import { type etcdserverpb, RequestError } from "@kvorum/proto";
+import type { ServedMember } from "../calls/served-member.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
-import type { ServedMember } from "./served-member.ts";
 
 type Member = Pick<ServedMember, "heap">;
 

@@ -2,7 +2,7 @@
 
 import { acquireLock } from "@kvorum/locks";
 import { v3lockpb as pb } from "@kvorum/proto";
-import { type ComposedCalls, withLease } from "./composed-calls.ts";
+import { type ComposedCalls, withLease } from "../calls/composed-calls.ts";
 
 const service = "/v3lockpb.Lock";
 

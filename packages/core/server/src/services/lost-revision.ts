@@ -5,7 +5,7 @@
 
 import type { Timers } from "@kvorum/base";
 import { hasRestoreMark } from "@kvorum/store";
-import type { ServedMember } from "./served-member.ts";
+import type { ServedMember } from "../calls/served-member.ts";
 
 /** The delay before a failed read index is requested again. */
 const RETRY_MS = 100;

@@ -3,9 +3,7 @@
 import type { GrpcRoutes } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
-import type { HealthState } from "./health.ts";
-import type { ServedMember } from "./served-member.ts";
-import { snapshotSender } from "./snapshot-stream.ts";
+import type { ServedMember } from "../calls/served-member.ts";
 import {
   afterTokenAppliedStream,
   failCall,
@@ -13,7 +11,9 @@ import {
   learnerGate,
   learnerStreamGate,
   maintenanceGate,
-} from "./unary.ts";
+} from "../calls/unary.ts";
+import type { HealthState } from "./health.ts";
+import { snapshotSender } from "./snapshot-stream.ts";
 
 const service = "/etcdserverpb.Maintenance";
 

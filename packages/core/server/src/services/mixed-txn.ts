@@ -10,8 +10,8 @@
 import type { UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { isReadOnlyTxn, RequestField } from "@kvorum/store";
-import type { ServedMember } from "./served-member.ts";
-import { orFail } from "./unary.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { orFail } from "../calls/unary.ts";
 
 /** `request` and `bytes` need to be valid only until this function returns. */
 export function proposeMixedTxn(

@@ -5,11 +5,11 @@ import type { StreamCall } from "@kvorum/http2";
 import type { ChunkedCall } from "@kvorum/member";
 import { type etcdserverpb, int64Size, Writer } from "@kvorum/proto";
 import { checkRangeStream, isSortedRange } from "@kvorum/store";
+import type { ServedMember } from "../calls/served-member.ts";
+import { failStream } from "../calls/unary.ts";
 import { largeReadCaller } from "./large-read-caller.ts";
 import type { RunSliced } from "./maintenance.ts";
 import { runRepeatable } from "./repeatable-job.ts";
-import type { ServedMember } from "./served-member.ts";
-import { failStream } from "./unary.ts";
 
 export function streamRange(
   member: ServedMember,

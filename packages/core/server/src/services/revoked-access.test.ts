@@ -15,13 +15,13 @@ import {
 import { AuthField, RequestField } from "@kvorum/store";
 import { ExtensionPeer } from "../auth/extension-peer.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
+import { WATCH_PERMISSION_GRACE_MS } from "../calls/limits.ts";
 import {
   type CallerSide,
   type CallRecord,
   type RecordedCall,
   ServedMemberAlone,
 } from "../testing/served-member-alone.ts";
-import { WATCH_PERMISSION_GRACE_MS } from "./limits.ts";
 
 const KEYS = { key: utf8ToBytes("app/"), rangeEnd: utf8ToBytes("app0") };
 const NAME = utf8ToBytes("app/queue");

@@ -7,8 +7,8 @@ import { isExportFile } from "@kvorum/member";
 import { etcdserverpb, GrpcStatus, int64Size, RequestError, Writer } from "@kvorum/proto";
 import { StorageError } from "@kvorum/storage";
 import { ACCOUNTS_ROOT } from "@kvorum/store";
-import type { ServedMember } from "./served-member.ts";
-import { failStream } from "./unary.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { failStream } from "../calls/unary.ts";
 
 /** Database bytes per snapshot message, the same chunk size as in etcd. */
 const BLOB_BYTES = 32_768;

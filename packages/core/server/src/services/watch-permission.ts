@@ -8,9 +8,9 @@ import { resumesWithLogin } from "@kvorum/proto";
 import type { Caller, Watcher } from "@kvorum/store";
 import { tokenOf } from "../auth/callers.ts";
 import { isPermitted, unlessRejected } from "../auth/rejections.ts";
-import { WATCH_PERMISSION_GRACE_MS } from "./limits.ts";
-import { InnerCall } from "./local-calls.ts";
-import type { ServedMember } from "./served-member.ts";
+import { WATCH_PERMISSION_GRACE_MS } from "../calls/limits.ts";
+import { InnerCall } from "../calls/local-calls.ts";
+import type { ServedMember } from "../calls/served-member.ts";
 
 /** Why a watcher has lost its access. */
 export type AccessLoss = "PermissionDenied" | "InvalidAuthToken" | "UserEmpty";

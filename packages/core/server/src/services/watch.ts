@@ -33,13 +33,13 @@ import {
 } from "@kvorum/store";
 import { ExtensionPeer } from "../auth/extension-peer.ts";
 import { GatewayPeer } from "../auth/gateway-peer.ts";
+import type { LeaderMonitor } from "../calls/leader-monitor.ts";
+import { InnerCall } from "../calls/local-calls.ts";
+import type { LongLivedStreams } from "../calls/long-lived-streams.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { failStream, gateError, resumableStreamGate } from "../calls/unary.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
-import type { LeaderMonitor } from "./leader-monitor.ts";
-import { InnerCall } from "./local-calls.ts";
-import type { LongLivedStreams } from "./long-lived-streams.ts";
 import { cancelIfRevisionLost } from "./lost-revision.ts";
-import type { ServedMember } from "./served-member.ts";
-import { failStream, gateError, resumableStreamGate } from "./unary.ts";
 import { type AccessLoss, lossReport, WatchPermissions } from "./watch-permission.ts";
 
 const PATH = "/etcdserverpb.Watch/Watch";

@@ -3,12 +3,12 @@
 import type { UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { hasRanges, RequestField } from "@kvorum/store";
+import type { ServedMember } from "../calls/served-member.ts";
+import { failCall, orFail } from "../calls/unary.ts";
 import { admitLeasedTxn } from "./leased-keys.ts";
 import type { RunSliced } from "./maintenance.ts";
 import { proposeMixedTxn } from "./mixed-txn.ts";
 import { runRepeatable } from "./repeatable-job.ts";
-import type { ServedMember } from "./served-member.ts";
-import { failCall, orFail } from "./unary.ts";
 
 /** `request` and `bytes` need to be valid only until this function returns. */
 export function proposeTxn(

@@ -8,7 +8,7 @@ import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import { GrpcRoutes } from "@kvorum/http2";
 import { Logger, MetricsRegistry } from "@kvorum/telemetry";
 import type { ServerConfig } from "../config/server-config.ts";
-import { HttpBuffers } from "../http/http-buffers.ts";
+import { HttpBuffers } from "../http/buffers/http-buffers.ts";
 import type { HttpEndpoint } from "../http/http-endpoint.ts";
 import type { AlarmKind, MemberProbe } from "../http/member-probe.ts";
 import { RouteTable } from "../http/route-table.ts";

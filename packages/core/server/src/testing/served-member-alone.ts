@@ -32,13 +32,13 @@ import { LoopHolds, MetricsRegistry } from "@kvorum/telemetry";
 import { Callers } from "../auth/callers.ts";
 import { type PasswordAlgorithm, Passwords } from "../auth/passwords.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
+import { ResponseHeaders } from "../calls/response-header.ts";
+import type { ServedMember } from "../calls/served-member.ts";
+import { ClientRequests } from "../metrics/client-requests.ts";
 import { createServerMetrics } from "../metrics/families.ts";
-import { ClientRequests } from "../services/client-requests.ts";
+import { RequestTiming } from "../metrics/request-timing.ts";
+import { Redirects } from "../redirects/redirects.ts";
 import { createServices, type Services } from "../services/index.ts";
-import { Redirects } from "../services/redirects.ts";
-import { RequestTiming } from "../services/request-timing.ts";
-import { ResponseHeaders } from "../services/response-header.ts";
-import type { ServedMember } from "../services/served-member.ts";
 
 /** A fake for bcrypt that returns the plaintext password wrapped in `hash(...)`. */
 const plainPasswords: PasswordAlgorithm = {

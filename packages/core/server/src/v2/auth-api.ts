@@ -5,7 +5,7 @@
 
 import { RequestError } from "@kvorum/proto";
 import { memberIdText } from "@kvorum/store";
-import type { BodyReading } from "../http/body-reading.ts";
+import type { BodyReading } from "../http/buffers/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { notFound } from "../http/plain-response.ts";
 import type { Access } from "./access.ts";

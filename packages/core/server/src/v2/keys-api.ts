@@ -16,7 +16,7 @@ import {
   memberIdText,
   USER_ROOT,
 } from "@kvorum/store";
-import type { BodyReading } from "../http/body-reading.ts";
+import type { BodyReading } from "../http/buffers/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { Access, KeyWish } from "./access.ts";

@@ -6,8 +6,8 @@
 
 import type { Timers } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
+import { OutputStall } from "../http/buffers/output-stall.ts";
 import type { HttpExchange } from "../http/exchange.ts";
-import { OutputStall } from "../http/output-stall.ts";
 import { respondKeyError } from "./key-errors.ts";
 import { OUTPUT_STALL_MS } from "./limits.ts";
 import type { V2Member } from "./v2-member.ts";

@@ -1,7 +1,7 @@
 /** `/config/local/log`: changes the log level of this member until it restarts. */
 
 import type { LogLevel } from "@kvorum/telemetry";
-import type { BodyReading } from "../http/body-reading.ts";
+import type { BodyReading } from "../http/buffers/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { Access } from "./access.ts";
 import { recordOf, textField } from "./json-fields.ts";

@@ -15,7 +15,7 @@ import {
   parseMemberUrls,
   UrlError,
 } from "@kvorum/store";
-import type { BodyReading } from "../http/body-reading.ts";
+import type { BodyReading } from "../http/buffers/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { plainError } from "../http/plain-response.ts";
 import type { Access } from "./access.ts";

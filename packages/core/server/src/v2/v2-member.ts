@@ -3,8 +3,8 @@
 import type { Member, RequestOrigin } from "@kvorum/member";
 import type { RequestError } from "@kvorum/proto";
 import type { KeyspaceOutcome, KeyspaceRequest } from "@kvorum/store";
+import type { ServedMember } from "../calls/served-member.ts";
 import type { RunSliced } from "../services/maintenance.ts";
-import type { ServedMember } from "../services/served-member.ts";
 
 export interface V2Member
   extends Pick<

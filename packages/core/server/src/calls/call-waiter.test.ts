@@ -3,8 +3,8 @@ import { test } from "node:test";
 import type { UnaryCall } from "@kvorum/http2";
 import { RequestError } from "@kvorum/proto";
 import type { ApplyOutcome } from "@kvorum/store";
+import type { RequestTiming } from "../metrics/request-timing.ts";
 import { CallWaiter } from "./call-waiter.ts";
-import type { RequestTiming } from "./request-timing.ts";
 import { ResponseHeaders } from "./response-header.ts";
 
 const APPLIED: ApplyOutcome = {

@@ -4,8 +4,8 @@
  * much sooner. Counting them needs Linux and koffi.
  */
 
-import { SystemCallError, sendQueueReader } from "../process/c-library.ts";
-import type { HttpExchange } from "./exchange.ts";
+import { SystemCallError, sendQueueReader } from "../../process/c-library.ts";
+import type { HttpExchange } from "../exchange.ts";
 
 export type MeasuredOutput = Pick<
   HttpExchange,

@@ -3,12 +3,12 @@
  */
 
 import type { Timers } from "@kvorum/base";
+import type { HttpExchange } from "../exchange.ts";
+import { BODY_STALL_MS, MAX_BODIES_BYTES, MAX_BODY_BYTES, SMALL_MESSAGE_BYTES } from "../limits.ts";
+import { plainError } from "../plain-response.ts";
 import type { BufferHolder } from "./buffer-budget.ts";
-import type { HttpExchange } from "./exchange.ts";
 import type { HttpBuffers } from "./http-buffers.ts";
 import type { IncompleteRequests } from "./incomplete-requests.ts";
-import { BODY_STALL_MS, MAX_BODIES_BYTES, MAX_BODY_BYTES, SMALL_MESSAGE_BYTES } from "./limits.ts";
-import { plainError } from "./plain-response.ts";
 import { Upload } from "./upload.ts";
 
 /** Until a write is applied, it is in memory as a body, a request and a log entry. */

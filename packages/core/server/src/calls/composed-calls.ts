@@ -12,10 +12,10 @@ import {
   etcdserverpb as pb,
   RequestError,
 } from "@kvorum/proto";
+import { callerOf } from "../redirects/redirects.ts";
 import { OWN_LEASE_TTL_SECONDS } from "./limits.ts";
 import { LocalCallError } from "./local-call.ts";
 import { LocalCalls, type LocalCallsOptions } from "./local-calls.ts";
-import { callerOf } from "./redirects.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failCall, GatedRoutes } from "./unary.ts";
 

@@ -1,7 +1,7 @@
 /** Accounts for the output of a gateway call until its client has read it. */
 
+import type { HttpExchange } from "../exchange.ts";
 import type { BufferBudget, BufferHolder } from "./buffer-budget.ts";
-import type { HttpExchange } from "./exchange.ts";
 import { type MeasuredOutput, outputProgress } from "./output-progress.ts";
 
 type Exchange = MeasuredOutput & Pick<HttpExchange, "destroy" | "remoteAddress">;

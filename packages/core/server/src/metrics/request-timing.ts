@@ -5,7 +5,7 @@
 
 import { operationNames } from "@kvorum/store";
 import type { Histogram, LoopHolds } from "@kvorum/telemetry";
-import type { ServerMetrics } from "../metrics/families.ts";
+import type { ServerMetrics } from "./families.ts";
 
 /** A prime, so that the samples rotate among the watchers of a key. */
 const WATCH_SAMPLE_INTERVAL = 13;

@@ -4,11 +4,11 @@
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
+import type { HttpExchange } from "../exchange.ts";
+import { READ_AHEAD_BYTES, SMALL_MESSAGE_BYTES, UNSIZED_UPLOAD_BYTES } from "../limits.ts";
 import type { BufferHolder } from "./buffer-budget.ts";
-import type { HttpExchange } from "./exchange.ts";
 import type { HttpBuffers } from "./http-buffers.ts";
 import type { IncompleteRequests } from "./incomplete-requests.ts";
-import { READ_AHEAD_BYTES, SMALL_MESSAGE_BYTES, UNSIZED_UPLOAD_BYTES } from "./limits.ts";
 
 export interface UploadOptions {
   readonly exchange: Pick<

@@ -6,15 +6,15 @@
 
 import type { Clock, Timers } from "@kvorum/base";
 import type { Counter, Labelled, Logger } from "@kvorum/telemetry";
-import { BufferBudget, type EvictionReason } from "./buffer-budget.ts";
-import { IncompleteRequests } from "./incomplete-requests.ts";
 import {
   CEILING_SHARE,
   MEMORY_PER_PAGE_BYTES,
   REQUEST_BUDGET_SHARE,
   RESPONSE_BUDGET_SHARE,
   WAITING_UPLOADS_SHARE,
-} from "./limits.ts";
+} from "../limits.ts";
+import { BufferBudget, type EvictionReason } from "./buffer-budget.ts";
+import { IncompleteRequests } from "./incomplete-requests.ts";
 
 const BUFFER_KINDS = ["request", "response"] as const;
 const EVICTION_REASONS = ["stalled", "ceiling"] as const;

@@ -5,10 +5,10 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { until } from "@kvorum/base/testing";
 import { Http2Server } from "@kvorum/http2";
-import { Harness } from "../testing/gateway-harness.ts";
-import type { HttpExchange } from "./exchange.ts";
-import { HttpEndpoint } from "./http-endpoint.ts";
-import { Http2Exchange } from "./http2-exchange.ts";
+import { Harness } from "../../testing/gateway-harness.ts";
+import type { HttpExchange } from "../exchange.ts";
+import { HttpEndpoint } from "../http-endpoint.ts";
+import { Http2Exchange } from "../http2-exchange.ts";
 import { outputProgress } from "./output-progress.ts";
 
 const skip = process.platform !== "linux" && "needs Linux";

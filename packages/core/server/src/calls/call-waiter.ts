@@ -4,8 +4,8 @@ import type { UnaryCall } from "@kvorum/http2";
 import type { LargeReads, Waiter } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
 import type { ApplyOutcome } from "@kvorum/store";
-import type { Redirects } from "./redirects.ts";
-import type { RequestTiming } from "./request-timing.ts";
+import type { RequestTiming } from "../metrics/request-timing.ts";
+import type { Redirects } from "../redirects/redirects.ts";
 import type { ResponseHeaders } from "./response-header.ts";
 
 /** The parts of a member that are needed to build a response. */

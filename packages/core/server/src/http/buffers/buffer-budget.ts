@@ -5,9 +5,9 @@
  */
 
 import type { Timers } from "@kvorum/base";
+import { BUDGET_CHECK_MS, BUDGET_STALL_MS, SMALL_MESSAGE_BYTES } from "../limits.ts";
 import { type Admission, decideAdmission, type HttpMessage } from "./admission.ts";
 import type { IncompleteRequest } from "./incomplete-requests.ts";
-import { BUDGET_CHECK_MS, BUDGET_STALL_MS, SMALL_MESSAGE_BYTES } from "./limits.ts";
 
 export interface BufferHolder extends IncompleteRequest {
   /** The memory that is in use or reserved. */

@@ -10,12 +10,12 @@ import type { Caller, ReconfigurationView, Store, StoreResponse } from "@kvorum/
 import type { Logger } from "@kvorum/telemetry";
 import type { Callers } from "../auth/callers.ts";
 import type { HeapBudget } from "../memory/heap-budget.ts";
-import type { ClientRequests } from "./client-requests.ts";
-import type { Redirects } from "./redirects.ts";
-import type { RequestTiming } from "./request-timing.ts";
+import type { ClientRequests } from "../metrics/client-requests.ts";
+import type { RequestTiming } from "../metrics/request-timing.ts";
+import type { Redirects } from "../redirects/redirects.ts";
+import type { RetryTimers } from "../redirects/retry-timers.ts";
+import type { Withdrawals } from "../redirects/withdrawals.ts";
 import type { ResponseHeaders } from "./response-header.ts";
-import type { RetryTimers } from "./retry-timers.ts";
-import type { Withdrawals } from "./withdrawals.ts";
 
 export interface ServedMember {
   readonly id: bigint;

@@ -3,10 +3,10 @@ import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { FakeTime } from "@kvorum/base/testing";
+import type { BodyReader, HttpExchange } from "../exchange.ts";
+import { MAX_BODIES_BYTES, MAX_BODY_BYTES } from "../limits.ts";
 import { BodyReading } from "./body-reading.ts";
-import type { BodyReader, HttpExchange } from "./exchange.ts";
 import { HttpBuffers } from "./http-buffers.ts";
-import { MAX_BODIES_BYTES, MAX_BODY_BYTES } from "./limits.ts";
 
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc") as () => void;

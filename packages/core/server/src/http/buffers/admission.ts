@@ -9,7 +9,7 @@ import {
   NEW_CLIENT_FACTOR,
   RESERVE_SHARE,
   SMALL_MESSAGE_BYTES,
-} from "./limits.ts";
+} from "../limits.ts";
 
 /** An upload, a response, a page of a response, or a batch of watch events. */
 export interface HttpMessage {

@@ -3,7 +3,7 @@
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
-import type { HttpExchange } from "./exchange.ts";
+import type { HttpExchange } from "../exchange.ts";
 
 export interface OutputStallOptions {
   readonly exchange: Pick<HttpExchange, "takenBytes" | "bufferedBytes" | "destroy">;

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import { Counter, Labelled } from "@kvorum/telemetry";
+import type { BodyReader, HttpExchange } from "../exchange.ts";
+import { BODY_STALL_MS, BUDGET_CHECK_MS, BUDGET_STALL_MS } from "../limits.ts";
 import type { HttpMessage } from "./admission.ts";
 import { BodyReading } from "./body-reading.ts";
-import type { BodyReader, HttpExchange } from "./exchange.ts";
 import { evictionReporter, HttpBuffers } from "./http-buffers.ts";
-import { BODY_STALL_MS, BUDGET_CHECK_MS, BUDGET_STALL_MS } from "./limits.ts";
 
 const MIB = 1 << 20;
 const SMALL: HttpMessage = { kind: "sized", bytes: 100 };
