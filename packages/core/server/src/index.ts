@@ -5,8 +5,8 @@
 
 export { Logger } from "@kvorum/telemetry";
 export { type ClientListeners, openClientListeners } from "./client-listeners.ts";
-export { newBootstrap } from "./cluster/bootstrap.ts";
 export type { Discover, DiscoveredCluster, DiscoveryPorts } from "./cluster/discovery.ts";
+export { newBootstrap } from "./cluster/founding.ts";
 export { decideStart, type StartDecision } from "./command/start-command.ts";
 export { DEFAULT_NICENESS } from "./config/flags.ts";
 export type { ServerConfig } from "./config/server-config.ts";

@@ -20,7 +20,7 @@ export {
 export { Logger, MetricsRegistry } from "@kvorum/telemetry";
 export { type PasswordAlgorithm, Passwords } from "./auth/passwords.ts";
 export { SignedTokens } from "./auth/signed-tokens.ts";
-export { newBootstrap } from "./cluster/bootstrap.ts";
+export { newBootstrap } from "./cluster/founding.ts";
 export {
   GrpcMember as Member,
   type MemberEnvironment,

@@ -13,97 +13,57 @@
 import { readFileSync, realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { messageOf, Scheduler, StopStack } from "@kvorum/base";
-import {
-  type GrpcRoutes,
-  Http2Server,
-  type HttpCall,
-  systemClock,
-  unreferencedTimers,
-} from "@kvorum/http2";
-import { type Bootstrap, OutdatedRelease, peerServices } from "@kvorum/member";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
+import { OutdatedRelease } from "@kvorum/member";
 import { CachingResolver } from "@kvorum/net";
-import { PeerRequestHandler } from "@kvorum/peer";
 import { LMDB_FILE } from "@kvorum/storage";
 import { type Logger, MetricsRegistry } from "@kvorum/telemetry";
 import { bcryptAlgorithm, Passwords } from "./auth/passwords.ts";
-import { checkPromotion } from "./auth/promotion-credentials.ts";
 import { signedTokenOptions, TokenOptionsError } from "./auth/signed-token-options.ts";
 import { noTokens, SignedTokens, type TokenAuthority } from "./auth/signed-tokens.ts";
 import { randomTokenPrefix } from "./auth/token-prefix.ts";
 import { TokenSharing } from "./auth/token-sharing.ts";
 import { enableAuthAtBootstrap, readRootPassword } from "./bootstrap-auth.ts";
 import { defragmentAtBootstrap } from "./bootstrap-defragmentation.ts";
-import { CallLog } from "./calls/slow-calls.ts";
 import { isTokenNeeded } from "./cluster/discovery.ts";
 import { bootstrapOf, hasWal } from "./cluster/first-start.ts";
 import { checkPeerAddresses } from "./cluster/peer-addresses.ts";
 import { dataDirectoryRejection } from "./config/data-directory-kind.ts";
-import { type FeatureGate, featureGates } from "./config/feature-gates.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import { logSettings } from "./config/settings-log.ts";
 import { ExtensionRuntime } from "./extensions/extension-runtime.ts";
 import { admitKeyOperation } from "./extensions/intercepted-exchange.ts";
 import { clusterFinder } from "./extensions/membership-hooks.ts";
-import type { HttpBuffers } from "./http/buffers/http-buffers.ts";
-import { Http2Exchange } from "./http/http2-exchange.ts";
 import { notFound } from "./http/plain-response.ts";
 import { RouteTable } from "./http/route-table.ts";
-import {
-  createHttpBuffers,
-  createHttpEdges,
-  type HttpEdgesOptions,
-  type HttpServers,
-} from "./http-servers.ts";
+import { createHttpBuffers } from "./http-servers.ts";
 import { startInMemory } from "./in-memory.ts";
-import type { ClientListener } from "./listeners/client-listener.ts";
-import { createListeners, type Listeners } from "./listeners/listeners.ts";
+import { createListeners } from "./listeners/listeners.ts";
 import type { GrpcMember } from "./member/grpc-member.ts";
-import { memberProbe } from "./member/probe.ts";
 import { createServerMetrics } from "./metrics/families.ts";
 import { GrpcMetrics } from "./metrics/grpc-metrics.ts";
 import { watchLoop } from "./metrics/loop-watch.ts";
-import {
-  linuxFiles,
-  memoryUsage,
-  readOpenFilesLimit,
-  registerProcessMetrics,
-} from "./metrics/process-metrics.ts";
+import { linuxFiles, registerProcessMetrics } from "./metrics/process-metrics.ts";
 import { monitorQueues } from "./metrics/queue-monitor.ts";
-import { wireMetrics } from "./metrics-wiring.ts";
 import { openMember } from "./open-member.ts";
 import { lockMappedFile, SystemCallError } from "./process/c-library.ts";
 import { PANIC_EXIT_CODE, StartRefused } from "./process/startup-error.ts";
+import {
+  createServers,
+  maxClientConnections,
+  routeClients,
+  routePeers,
+} from "./protocol-servers.ts";
 import type { ServerDependencies } from "./server-dependencies.ts";
-import { createServices, type Services } from "./services/index.ts";
+import { createServices } from "./services/index.ts";
 import { shutDown } from "./shutdown.ts";
+import type { Api, Foundation, OpenedMember, Startup } from "./startup-state.ts";
 import { createTls, type MemberTls, type TlsPorts, TlsRejected } from "./tls/create-tls.ts";
 import { probeOnlyTest } from "./v2/access.ts";
 import { V2_ROUTES, V2Api } from "./v2/v2-api.ts";
 
-/** How much larger a request may be on the wire than the resulting log entry. */
-const GRPC_OVERHEAD_BYTES = 512 * 1024;
-/** Upper bound on the advertised value of --max-concurrent-streams. */
-const MAX_ANNOUNCED_STREAMS = 10_000;
-/** Used if --grpc-keepalive-min-time=0, as in grpc-go. */
-const LIBRARY_PING_MIN_INTERVAL_MS = 300_000;
-/** File descriptors reserved for files, peers and listeners rather than client connections. */
-const RESERVED_DESCRIPTORS = 150;
 /** If opening the member takes longer than this, health probes no longer wait for it. */
 const LONG_STARTUP_MS = 500;
-
-/**
- * Wraps an exception from a handler that is not a request error. Such an exception indicates a bug,
- * and leaves the member in an unknown state.
- */
-class HandlerError extends Error {
-  override readonly name = "HandlerError";
-
-  constructor(path: string, cause: unknown) {
-    super(`handler of ${path}: ${messageOf(cause)}`, {
-      cause,
-    });
-  }
-}
 
 export interface RunningServer {
   readonly member: GrpcMember;
@@ -214,8 +174,6 @@ function lockStore({ disk }: GrpcMember, logger: Logger): void {
   }
 }
 
-// Parts --------------------------------------------------------------------------------------
-
 /** @throws StartRefused, after logging the error in etcd's format */
 async function openTls(config: ServerConfig, logger: Logger, ports: TlsPorts): Promise<MemberTls> {
   try {
@@ -247,43 +205,6 @@ function openTokens(
     logger.fatal("failed to load JWT keys", { error: `${error.message}: ${error.reason}` });
     throw new StartRefused(error.message);
   }
-}
-
-/** The dependencies that are created before the member. */
-interface Foundation {
-  readonly listeners: Listeners;
-  readonly tls: MemberTls;
-  /** Resolves the host names of peers. */
-  readonly names: CachingResolver;
-  /** The token authority, or null if tokens are issued through the Raft log. */
-  readonly tokens: TokenAuthority | null;
-  readonly rootPassword: string | null;
-  /** Null if the WAL provides the member's identity. */
-  readonly bootstrap: Bootstrap | null;
-}
-
-/** What the steps of `serve` share. */
-interface Startup extends Foundation {
-  readonly config: ServerConfig;
-  readonly logger: Logger;
-  readonly ports: ServerDependencies;
-  readonly registry: MetricsRegistry;
-  readonly metrics: ReturnType<typeof createServerMetrics>;
-  readonly grpc: GrpcMetrics;
-  readonly httpBuffers: HttpBuffers;
-  readonly httpRoutes: RouteTable;
-  readonly httpListeners: readonly ClientListener[];
-  readonly extensions: ExtensionRuntime;
-  readonly stops: { readonly streams: StopStack; readonly components: StopStack };
-}
-
-type OpenedMember = Awaited<ReturnType<typeof openMember>>;
-
-interface Api {
-  readonly routes: GrpcRoutes;
-  readonly services: Services;
-  readonly passwords: Passwords;
-  readonly sharing: TokenSharing | null;
 }
 
 async function serve(
@@ -478,62 +399,6 @@ function addV2Api(startup: Startup, member: GrpcMember, passwords: Passwords): v
   httpRoutes.add("/v2", notFound);
 }
 
-/** Creates the HTTP/2 and HTTP/1.1 servers for clients, peers and metrics. */
-function createServers(
-  startup: Startup,
-  { member, transport }: OpenedMember,
-  { routes, services, sharing }: Api,
-): { http2: Http2Server; edges: HttpServers } {
-  const { config, logger, ports, tls, registry, metrics, grpc, extensions, httpRoutes } = startup;
-  const http2 = createHttp2(config, logger, ports, routes, member, {
-    grpc,
-    // Plain HTTP requests over HTTP/2, negotiated by ALPN. A gRPC-only port does not serve them.
-    onHttpRequest:
-      config.listenClientHttpUrls.length > 0
-        ? null
-        : (call) => edges.clientHandler(new Http2Exchange(call)),
-  });
-  const requests = new PeerRequestHandler({
-    services: peerServices(member.replica, (token) => checkPromotion(member, token)),
-    clusterId: member.clusterId,
-    status: () => extensions.status.local(member),
-    tokens: sharing?.table.bind(sharing),
-    maintenance: {
-      memberId: member.id,
-      run: (request, address, signal) => extensions.maintainForPeer(request, address, signal),
-    },
-    onFailure: (path, error) => member.fail(new HandlerError(path, error)),
-  });
-  const edges = createEdges(config, logger, ports, routes, member, {
-    registry,
-    metrics,
-    grpc,
-    httpRoutes,
-    buffers: startup.httpBuffers,
-    readinessChecks: extensions.readinessChecks,
-    peer: (request, response) =>
-      transport.handle(request, response) || requests.handle(request, response),
-  });
-  wireMetrics({
-    expiries: tls.expiries,
-    config,
-    registry,
-    metrics,
-    grpc,
-    member,
-    routes,
-    http2,
-    gateway: edges.gateway,
-    watchStreams: services.watchStreams,
-    featureGates: Object.entries(featureGates).map(([name, { stage }]) => ({
-      name,
-      stage,
-      isEnabled: config.featureGates[name as FeatureGate],
-    })),
-  });
-  return { http2, edges };
-}
-
 /** Defragments and locks the store, if the flags say so. @throws StartRefused, logged */
 async function prepareStore({ config, logger }: Startup, member: GrpcMember): Promise<void> {
   const thresholdMegabytes = config.bootstrapDefragThresholdMegabytes;
@@ -590,145 +455,4 @@ function failureReport(): { failure: Promise<unknown>; report: (error: unknown) 
     report = resolveFailure;
   });
   return { failure, report };
-}
-
-function createHttp2(
-  config: ServerConfig,
-  logger: Logger,
-  ports: ServerDependencies,
-  routes: GrpcRoutes,
-  member: GrpcMember,
-  { grpc, onHttpRequest }: { grpc: GrpcMetrics; onHttpRequest: ((call: HttpCall) => void) | null },
-): Http2Server {
-  return new Http2Server({
-    routes,
-    ...ports,
-    ...(onHttpRequest === null ? {} : { onHttpRequest }),
-    servesPlainHttp: false,
-    limits: {
-      maxConnections: maxClientConnections(),
-      maxReceiveMessageBytes: config.maxRequestBytes + GRPC_OVERHEAD_BYTES,
-      maxConcurrentStreams: Math.min(config.maxConcurrentStreams, MAX_ANNOUNCED_STREAMS),
-      pingMinIntervalMs: config.grpcKeepaliveMinTimeMs || LIBRARY_PING_MIN_INTERVAL_MS,
-      ...(config.grpcKeepaliveIntervalMs > 0
-        ? { keepaliveIntervalMs: config.grpcKeepaliveIntervalMs }
-        : {}),
-      ...(config.grpcKeepaliveTimeoutMs > 0
-        ? { keepaliveTimeoutMs: config.grpcKeepaliveTimeoutMs }
-        : {}),
-    },
-    // Go etcd serves gRPC on a shared TLS port through net/http, which enforces no ping interval.
-    ...(config.listenClientHttpUrls.length === 0 ? { tlsLimits: { pingMinIntervalMs: 0 } } : {}),
-    observer: {
-      streamsExhausted: ({ streamsCount, address }) =>
-        logger.warn("client connection is at its stream limit; further calls and watches wait", {
-          streams: streamsCount,
-          "remote-address": address,
-        }),
-      limitReached: ({ limit, address }) =>
-        logger.warn("client connection reached a limit", { limit, "remote-address": address }),
-      handlerFailed: ({ path, error }) => member.fail(new HandlerError(path, error)),
-      ...(config.extensiveMetrics
-        ? { callEnded: ({ path, durationMs }) => grpc.observe(path, durationMs) }
-        : {}),
-      slowCalls: new CallLog(
-        logger,
-        ports.clock,
-        config.warningUnaryRequestDurationMs,
-        () => member.redirects.isCutOff,
-      ),
-    },
-  });
-}
-
-function createEdges(
-  config: ServerConfig,
-  logger: Logger,
-  ports: ServerDependencies,
-  routes: GrpcRoutes,
-  member: GrpcMember,
-  {
-    registry,
-    metrics,
-    grpc,
-    peer,
-    httpRoutes,
-    buffers,
-    readinessChecks = [],
-  }: Pick<
-    HttpEdgesOptions,
-    "registry" | "metrics" | "peer" | "httpRoutes" | "buffers" | "readinessChecks"
-  > & {
-    grpc: GrpcMetrics;
-  },
-): HttpServers {
-  return createHttpEdges({
-    config,
-    buffers,
-    probe: memberProbe(member),
-    readinessChecks,
-    routes,
-    registry,
-    metrics,
-    process: {
-      commandLine: process.argv.slice(1),
-      fileDescriptorLimit: descriptorLimit,
-      memoryUsage,
-    },
-    ...ports,
-    log: logger,
-    peer,
-    httpRoutes,
-    handlerFailed: (path, error) => member.fail(new HandlerError(path, error)),
-    ...(config.extensiveMetrics
-      ? { callEnded: (path, _status, durationMs) => grpc.observe(path, durationMs) }
-      : {}),
-  });
-}
-
-/** Starts serving the peer and metrics listeners, including their held connections. */
-function routePeers(logger: Logger, listeners: Listeners, edges: HttpServers): void {
-  for (const listener of listeners.peer) {
-    listener.serve({ http2: null, http: edges.peer.server });
-    logger.info("serving peer traffic", { address: listener.address.url });
-  }
-  for (const listener of listeners.metrics) {
-    listener.serve({ http2: null, http: edges.metrics.server });
-    logger.info("serving metrics", { address: listener.address.url });
-  }
-}
-
-function routeClients(
-  logger: Logger,
-  listeners: Listeners,
-  http2: Http2Server,
-  edges: HttpServers,
-): void {
-  const isSplit = listeners.clientHttp.length > 0;
-  const client = (listener: ClientListener, traffic: "grpc+http" | "grpc" | "http"): void => {
-    listener.serve({
-      http2: traffic === "http" ? null : http2,
-      http: traffic === "grpc" ? null : edges.client.server,
-    });
-    const address = listener.address.path ?? `${listener.address.host}:${listener.port}`;
-    if (listener.isPlain) {
-      logger.info("serving client traffic insecurely; this is strongly discouraged!", {
-        traffic,
-        address,
-      });
-    }
-    if (listener.isSecure) logger.info("serving client traffic securely", { traffic, address });
-  };
-  logger.info("ready to serve client requests");
-  for (const listener of listeners.client) client(listener, isSplit ? "grpc" : "grpc+http");
-  for (const listener of listeners.clientHttp) client(listener, "http");
-}
-
-function descriptorLimit(): number {
-  return readOpenFilesLimit(linuxFiles);
-}
-
-function maxClientConnections(): number {
-  const limit = descriptorLimit();
-  return Number.isFinite(limit) ? Math.max(1, limit - RESERVED_DESCRIPTORS) : 65_535;
 }

@@ -3,12 +3,9 @@ import { test } from "node:test";
 import { FakePeerRequests, fakeMember, recordLog } from "@kvorum/member/testing";
 import type { PeerMembership, PeerVersions } from "@kvorum/peer";
 import { parseServerUrls } from "../config/server-url.ts";
-import {
-  type BootstrapConfig,
-  decideBootstrap,
-  newBootstrap,
-  unfinishedBootstrap,
-} from "./bootstrap.ts";
+import { decideBootstrap } from "./bootstrap.ts";
+import { newBootstrap, unfinishedBootstrap } from "./founding.ts";
+import type { BootstrapConfig } from "./peer-membership.ts";
 
 interface Fixture {
   readonly requests: FakePeerRequests;

@@ -17,12 +17,7 @@ import type { ResolveHost } from "../config/initial-cluster.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import { StartRefused } from "../process/startup-error.ts";
 import type { MemberTls } from "../tls/create-tls.ts";
-import {
-  adoptCluster,
-  decideBootstrap,
-  type FoundCluster,
-  unfinishedBootstrap,
-} from "./bootstrap.ts";
+import { adoptCluster, decideBootstrap, type FoundCluster } from "./bootstrap.ts";
 import {
   type Discover,
   type DiscoveredCluster,
@@ -30,6 +25,7 @@ import {
   isDiscoveryRequested,
   isEmptyLog,
 } from "./discovery.ts";
+import { unfinishedBootstrap } from "./founding.ts";
 import { peerSourceAddress } from "./peer-addresses.ts";
 import { retryingResolver } from "./retrying-resolver.ts";
 
