@@ -117,6 +117,7 @@ export const layers = {
 
   "testing/test-server": { imports: [...wholeCore, "client/library", "features/registry"] },
   "testing/testkit": { testOnly: true },
+  "testing/library-tests": { testOnly: true },
   "testing/sim": { testOnly: true },
   "testing/bench": { testOnly: true },
   "testing/end-to-end": { testOnly: true },

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimulatedCluster } from "../testing/simulated-cluster.ts";
+import { CheckerCluster } from "../testing/checker-cluster.ts";
 
 const HOUR_MS = 3_600_000;
 
 test("in 60 days of deployments and failures, the catalog's keys, tables and timers stop growing", async () => {
-  const cluster = new SimulatedCluster(1, 2);
+  const cluster = new CheckerCluster(1, 2);
   const { keys, targets, time, view } = cluster;
   const register = (id: string) =>
     cluster.register(id, { checks: [{ type: "tcp", intervalMs: 3 * HOUR_MS }] });

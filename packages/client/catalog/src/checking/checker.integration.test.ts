@@ -3,11 +3,11 @@ import { test } from "node:test";
 import { testSeeds } from "@kvorum/base/testing";
 import { encodeDefinition, parseDefinition } from "../model/definition.ts";
 import { DEFAULT_LAYOUT } from "../model/keys.ts";
-import { type Condition, SimulatedCluster } from "../testing/simulated-cluster.ts";
+import { CheckerCluster, type Condition } from "../testing/checker-cluster.ts";
 import { canCheck } from "./assignment.ts";
 
 async function startListed(count: number, members = 1, seed = 1) {
-  const cluster = new SimulatedCluster(seed, members);
+  const cluster = new CheckerCluster(seed, members);
   const ids = Array.from({ length: count }, (_, at) => `i${at}`);
   for (const id of ids) cluster.register(id);
   await cluster.timeUntil(() => ids.every((id) => cluster.isListed(id)), 500);
@@ -15,7 +15,7 @@ async function startListed(count: number, members = 1, seed = 1) {
 }
 
 /** Collects the IDs of instances that are unlisted even though their target passes its check. */
-function wronglyUnlisted(cluster: SimulatedCluster): string[] {
+function wronglyUnlisted(cluster: CheckerCluster): string[] {
   const ids: string[] = [];
   cluster.view.subscribe(({ instances }) => {
     for (const { previous, current } of instances)
@@ -94,7 +94,7 @@ test("a flapping instance is held for 10 s, doubling, unless it is the last one"
 });
 
 test("a critical instance is deregistered, but not on the strength of a stale state", async () => {
-  const cluster = new SimulatedCluster(1, 1);
+  const cluster = new CheckerCluster(1, 1);
   for (const id of ["dead", "recovered"]) {
     cluster.targets.set(id, "critical");
     cluster.register(id, { deregisterAfterMs: 60_000 });
@@ -196,7 +196,7 @@ test(`member faults never unlist a healthy instance, nor keep a dead one (seeds 
 });
 
 test("a check's deregistration delay applies only while that check is critical", async () => {
-  const cluster = new SimulatedCluster(1, 1);
+  const cluster = new CheckerCluster(1, 1);
   const checks = [
     { type: "tcp", deregisterAfterMs: 60_000 },
     { type: "ttl", ttlSeconds: 10 },
@@ -210,7 +210,7 @@ test("a check's deregistration delay applies only while that check is critical",
 });
 
 test("retryIntervalMs spaces the failures, and failuresBeforeWarning reports them earlier", async () => {
-  const cluster = new SimulatedCluster(1, 1);
+  const cluster = new CheckerCluster(1, 1);
   const thresholds = { failuresBeforeWarning: 2, failuresBeforeCritical: 4 };
   cluster.register("i0", { checks: [{ type: "tcp", retryIntervalMs: 5000, ...thresholds }] });
   await cluster.timeUntil(() => cluster.isListed("i0"));

@@ -3,7 +3,7 @@
 import type { GrpcRoutes } from "@kvorum/http2";
 import { type Init, isStaleTokenReason, type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { RecordedCall } from "@kvorum/testkit/memory-member";
-import { WATCH } from "./simulated-cluster.ts";
+import { WATCH } from "./replayed-cluster.ts";
 
 /** What a client has received for one watch, over all of its streams. */
 export class ClientWatch {

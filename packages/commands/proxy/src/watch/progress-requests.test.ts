@@ -7,8 +7,8 @@ import { etcdserverpb as pb } from "@kvorum/proto";
 import { Client } from "@kvorum/transport";
 import { Namespace } from "../grpc/namespace.ts";
 import { RenewedTokens } from "../grpc/renewed-tokens.ts";
+import { ReplayedCluster } from "../testing/replayed-cluster.ts";
 import { ResumingClient } from "../testing/resuming-client.ts";
-import { SimulatedCluster } from "../testing/simulated-cluster.ts";
 import { WatchHub } from "./watch-hub.ts";
 import { registerWatch } from "./watch-stream.ts";
 
@@ -16,7 +16,7 @@ import { registerWatch } from "./watch-stream.ts";
 async function start(t: TestContext) {
   const [random, timers] = [new SeededRandom(1), new FakeTime()];
   const options = { random, hasAuth: false, timers: undefined, reportsProgressEarly: false };
-  const cluster = new SimulatedCluster(options);
+  const cluster = new ReplayedCluster(options);
   await cluster.restore(0);
   const { connect } = cluster;
   const client = new Client({ endpoints: ["member:2379"], connect, clock: timers, timers, random });

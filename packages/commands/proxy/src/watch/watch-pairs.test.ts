@@ -16,12 +16,12 @@ import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { Client } from "@kvorum/transport";
 import { Namespace } from "../grpc/namespace.ts";
 import { RenewedTokens } from "../grpc/renewed-tokens.ts";
+import { ReplayedCluster } from "../testing/replayed-cluster.ts";
 import {
   type ClientWatch,
   OUTPUT_BUFFER_BYTES,
   ResumingClient,
 } from "../testing/resuming-client.ts";
-import { SimulatedCluster } from "../testing/simulated-cluster.ts";
 import { WatchHub } from "./watch-hub.ts";
 import { registerWatch } from "./watch-stream.ts";
 
@@ -58,7 +58,7 @@ class Scenario {
   readonly trace: string[] = [];
   readonly #random: SeededRandom;
   readonly #time = new FakeTime();
-  readonly #cluster: SimulatedCluster;
+  readonly #cluster: ReplayedCluster;
   readonly #watched: readonly Keys[];
   #proxy!: { readonly client: Client; readonly hub: WatchHub; readonly routes: GrpcRoutes };
   #clients: { readonly user: string; readonly client: ResumingClient }[] = [];
@@ -71,7 +71,7 @@ class Scenario {
     const random = new SeededRandom(seed);
     this.#random = random;
     this.#watched = [random.pick(WATCHED), random.pick(WATCHED)];
-    this.#cluster = new SimulatedCluster({
+    this.#cluster = new ReplayedCluster({
       random,
       hasAuth: random.chance(1, 2),
       timers: random.chance(1, 3) ? this.#time : undefined,

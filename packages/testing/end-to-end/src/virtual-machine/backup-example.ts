@@ -1,8 +1,8 @@
 /** Follows the manual's example of a backup and a restore, on a running cluster from `kvorum init`. */
 
 import assert from "node:assert/strict";
+import { manual } from "../manual/manual.ts";
 import type { Guest } from "./guest.ts";
-import { manual } from "./manual.ts";
 import { ADDRESSES, UserShell } from "./user-shell.ts";
 
 const step = (text: string): string => manual(text, "operate/backup.md");

@@ -9,10 +9,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
+import { manual } from "../manual/manual.ts";
 import { followBackupExample } from "./backup-example.ts";
 import { Guest } from "./guest.ts";
 import { guestImage } from "./guest-image.ts";
-import { manual } from "./manual.ts";
 import { ADDRESSES, prepareHosts, UserShell } from "./user-shell.ts";
 
 const read = (path: string) => readFileSync(join(repositoryRoot, path), "utf8");

@@ -45,7 +45,7 @@ export interface ClusterOptions {
   readonly reportsProgressEarly: boolean;
 }
 
-export class SimulatedCluster {
+export class ReplayedCluster {
   readonly options: ClusterOptions;
   /** The member that the proxy reaches. */
   member!: ServedMemberAlone;

@@ -18,7 +18,7 @@ import {
   Mutex,
   Queue,
 } from "@kvorum/library";
-import { startEtcd, type TestEtcd } from "./index.ts";
+import { startEtcd, type TestEtcd } from "@kvorum/test-server";
 
 const seed = testSeed(Date.now() % 1_000_000);
 const minutes = Number(process.env["KVORUM_SIMULATED_MINUTES"] ?? 3);

@@ -17,8 +17,8 @@ import {
   Semaphore,
   Topic,
 } from "@kvorum/library";
-import { ClientRelay } from "./client-relay.ts";
-import { startEtcd } from "./index.ts";
+import { startEtcd } from "@kvorum/test-server";
+import { ClientRelay } from "@kvorum/test-server/client-relay";
 
 /** Two independent stores behind one address, and a client that `replace()` moves to the second. */
 async function twoStores(context: TestContext) {

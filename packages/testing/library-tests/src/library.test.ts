@@ -15,7 +15,7 @@ import {
   Mutex,
   ValueError,
 } from "@kvorum/library";
-import { startEtcd, type TestEtcd } from "./index.ts";
+import { startEtcd, type TestEtcd } from "@kvorum/test-server";
 
 let server: TestEtcd;
 let etcd: Etcd;

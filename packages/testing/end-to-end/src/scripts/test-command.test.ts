@@ -27,13 +27,13 @@ const selected = (args: string[], changes: string[] = []): string[] =>
   selectTests(args, { listChanges: () => changes.map((path) => join(root, path)) }).files.map(
     (file: string) => relative(join(root, "packages"), file),
   );
-const THIS_TEST = "testing/end-to-end/src/release/test-command.test.ts";
+const THIS_TEST = "testing/end-to-end/src/scripts/test-command.test.ts";
 const SLOW_TEST = "testing/end-to-end/src/cluster/crash.integration.test.ts";
 const DRILL = "testing/end-to-end/src/release/arm64.drill.test.ts";
 
 test("npm test selects the tests of a file, a directory or a package", () => {
   assert.deepEqual(selected([`packages/${THIS_TEST}`]), [THIS_TEST]);
-  for (const target of ["end-to-end", "testing", "packages/testing/end-to-end/src/release"]) {
+  for (const target of ["end-to-end", "testing", "packages/testing/end-to-end/src/scripts"]) {
     const files = selected([target, "--unit"]);
     assert.ok(
       files.includes(THIS_TEST) &&

@@ -26,8 +26,8 @@ import {
   ServiceRegistry,
   Topic,
 } from "@kvorum/library";
+import { startEtcd } from "@kvorum/test-server";
 import { CallFailure, Client, grpcConnector } from "@kvorum/transport";
-import { startEtcd } from "./index.ts";
 
 const CLIENTS_COUNT = 4;
 const STEPS_COUNT = 60;

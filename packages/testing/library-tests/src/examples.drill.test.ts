@@ -8,7 +8,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { startEtcd } from "./index.ts";
+import { startEtcd } from "@kvorum/test-server";
 
 const root = fileURLToPath(new URL("../../../..", import.meta.url));
 

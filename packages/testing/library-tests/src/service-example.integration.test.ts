@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { repositoryRoot, until } from "@kvorum/base/testing";
-import { startEtcd } from "./index.ts";
+import { startEtcd } from "@kvorum/test-server";
 
 test("the TypeScript service compiles, passes its test, and resigns on SIGTERM", async (t) => {
   const cwd = mkdtempSync(join(tmpdir(), "kvorum-service-"));

@@ -9,7 +9,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
-import { manual } from "../virtual-machine/manual.ts";
+import { manual } from "./manual.ts";
 
 const isRoot = process.getuid?.() === 0 ? false : "needs root: a network of its own";
 const commands = join(repositoryRoot, "bin");

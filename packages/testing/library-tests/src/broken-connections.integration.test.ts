@@ -23,8 +23,8 @@ import {
   ServiceRegistry,
   Topic,
 } from "@kvorum/library";
+import { startEtcd } from "@kvorum/test-server";
 import { CallFailure, type Channel, Client, grpcConnector } from "@kvorum/transport";
-import { startEtcd } from "./index.ts";
 
 type Moment = "before" | "after";
 type Scenario = (etcd: Etcd, moment: Moment) => Promise<void>;

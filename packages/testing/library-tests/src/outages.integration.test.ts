@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { Election, Etcd, type Leadership, LeaseLostError } from "@kvorum/library";
-import { startEtcd } from "./index.ts";
+import { startEtcd } from "@kvorum/test-server";
 
 test("after an outage, exactly one candidate considers itself the leader", async () => {
   await using server = await startEtcd();

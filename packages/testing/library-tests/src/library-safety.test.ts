@@ -16,7 +16,7 @@ import {
   Queue,
   ServiceRegistry,
 } from "@kvorum/library";
-import { startEtcd } from "./index.ts";
+import { startEtcd } from "@kvorum/test-server";
 
 function scenario(
   title: string,

@@ -29,7 +29,7 @@ const methods = {
 /** The revision of the first write. */
 const FIRST_REVISION = 2;
 
-export class SimulatedCluster {
+export class LeasingCluster {
   readonly time: FakeTime;
   readonly random: Random;
   readonly #model = new ReferenceModel();
@@ -133,9 +133,9 @@ export class SimulatedLink implements LeasingCluster, KvService {
   isCut = false;
   /** The percentage of calls that get no response. */
   lostPercent = 0;
-  readonly #cluster: SimulatedCluster;
+  readonly #cluster: LeasingCluster;
 
-  constructor(cluster: SimulatedCluster) {
+  constructor(cluster: LeasingCluster) {
     this.#cluster = cluster;
   }
 

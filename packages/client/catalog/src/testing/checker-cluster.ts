@@ -22,7 +22,7 @@ const MAX_LATENCY_MS = 20;
 export type Condition = "up" | "killed" | "paused" | "partitioned" | "blind";
 
 /** The instances all belong to the service `web`. */
-export class SimulatedCluster {
+export class CheckerCluster {
   readonly time = new FakeTime();
   readonly random: Random;
   readonly members: readonly SimulatedMember[];
@@ -104,7 +104,7 @@ export class SimulatedCluster {
 export class SimulatedMember {
   readonly id: string;
   resignations = 0;
-  readonly #cluster: SimulatedCluster;
+  readonly #cluster: CheckerCluster;
   #condition: Condition = "up";
   #view = new CatalogView(DEFAULT_LAYOUT);
   #checker: Checker | null = null;
@@ -117,7 +117,7 @@ export class SimulatedMember {
   #arrivalMs = 0;
   #expiry: { cancel(): void } | null = null;
 
-  constructor(id: string, cluster: SimulatedCluster) {
+  constructor(id: string, cluster: CheckerCluster) {
     this.id = id;
     this.#cluster = cluster;
   }

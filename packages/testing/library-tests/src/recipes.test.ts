@@ -21,7 +21,7 @@ import {
   ServiceRegistry,
   Topic,
 } from "@kvorum/library";
-import { startEtcd, type TestEtcd } from "./index.ts";
+import { startEtcd, type TestEtcd } from "@kvorum/test-server";
 
 let server: TestEtcd;
 let etcd: Etcd;

@@ -10,14 +10,14 @@ import { after, before, test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { format } from "node:util";
 import { freePorts } from "@kvorum/base/testing";
+import { startEtcd, type TestEtcd } from "@kvorum/test-server";
 import { transformSync } from "esbuild";
-import { startEtcd, type TestEtcd } from "./index.ts";
 
 const root = fileURLToPath(new URL("../../../..", import.meta.url));
 const manual = readFileSync(join(root, "docs/develop/library.md"), "utf8");
 const modules: Readonly<Record<string, string>> = {
   kvorum: import.meta.resolve("@kvorum/library"),
-  "kvorum/testing": import.meta.resolve("./index.js"),
+  "kvorum/testing": import.meta.resolve("@kvorum/test-server"),
   // Use the built bundle, because this package does not depend on the package that contains the
   // server command.
   "kvorum/server": pathToFileURL(join(root, "dist/server.cjs")).href,
