@@ -2,12 +2,8 @@
 
 import { readFileSync } from "node:fs";
 import { relative } from "node:path";
-import { SEARCHES } from "../explore/searches.mjs";
 import { selectTests } from "../test-selection.mjs";
 import { packagesFolder } from "../workspaces.mjs";
-import { foreignHarnesses } from "./harnesses.mjs";
-import { filesWithLongForm } from "./long-forms.mjs";
-import { readModules } from "./module-graph.mjs";
 import { seedOf } from "./tree-key.mjs";
 
 // These names have no suffix, so a file may change its tier.
@@ -37,7 +33,6 @@ export const VM_RELEASE = `${RESULTS}/release`;
 const testFiles = (files, variables = {}) => ({
   args: ["test", "--", "--all", ...files.map((file) => relative(packagesFolder, file))],
   variables: { CI: "true", ...variables },
-  tests: files,
 });
 const tests = (names, variables) => testFiles(selectTests(["--all", ...names]).files, variables);
 
@@ -45,32 +40,15 @@ const tests = (names, variables) => testFiles(selectTests(["--all", ...names]).f
  * Returns the checks of the tree with this key, by name.
  * - `args`, `variables`: the arguments of `npm run`, and additional environment variables.
  * - `always`: the check reads documentation, so an earlier result does not apply.
- * - `tests`: the check runs these test files. A change to another test file does not repeat it.
- * - `omitted`: the harness modules that only other checks load. A change to one does not repeat it.
  * - `pages`: the check runs the commands on these pages, and is repeated if one of those changes.
  * - `lane`: see check-order.mjs. An `untimed` check asserts no duration.
  * - `prepare`: the arguments of a build, which would rewrite dist while other checks read it.
  */
 export function releaseChecks(key) {
-  const modules = readModules();
-  const checks = describeChecks(key, filesWithLongForm(modules));
-  for (const [name, omitted] of foreignHarnesses(modules, checks)) {
-    // CI also checks the types of every module, and some of its tests read all sources.
-    if (name !== "ci") checks[name].omitted = omitted;
-  }
-  return checks;
-}
-
-/** @param long - the files that have a long form. */
-function describeChecks(key, long) {
   const separate = [...SOAK, ...SPACE, ...INSTALL, ...SHORT_FORMS];
   const { files } = selectTests(["--all", ...omitting(separate)]);
   const manual = files.filter(readsManual);
-  const others = files.filter((file) => !manual.includes(file));
-  const inCi = new Set(selectTests(["--integration"]).files);
-  const isSameInCi = (file) => inCi.has(file) && !long.has(file);
-  const drills = others.filter((file) => !isSameInCi(file));
-  const ci = testFiles(others.filter(isSameInCi));
+  const drills = files.filter((file) => file.endsWith(".drill.test.ts") && !manual.includes(file));
   return {
     lint: { args: ["check"], always: true },
     // This check fails most often, so it runs early.
@@ -78,11 +56,13 @@ function describeChecks(key, long) {
       // The file's name has no key, so a failure also outlives a change of the code.
       args: ["explore", "--", "--minutes=20", `--failures=${RESULTS}/failing-seeds.json`],
       variables: { CI: "true" },
-      tests: SEARCHES.map(({ file }) => file),
     },
     manual: { ...testFiles(manual), always: true },
     // A list of these files would approach the length limit of the command that npm runs.
-    ci: { ...ci, args: ["test", "--", "--all", ...omitting([...separate, ...manual, ...drills])] },
+    tests: {
+      args: ["test", "--", "--all", ...omitting([...separate, ...manual, ...drills])],
+      variables: { CI: "true" },
+    },
     drills: testFiles(drills),
     soak: { ...tests(SOAK, { KVORUM_CRASH_CYCLES: "200" }), lane: "untimed" },
     overlap: { args: ["soak", "--", "--overlap-minutes=5", `--seed=${seedOf(key)}`] },

@@ -1,6 +1,6 @@
 // npm run release:check: runs the checks that precede a release, on the release's Node.js.
 // A check that has passed on the same code is not repeated, so an interrupted run can resume, and a
-// change to the manual, a test or a harness repeats only the checks that read it.
+// change to the manual repeats only the checks that read it.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -27,14 +27,11 @@ const key = treeKey();
 const CHECKS = releaseChecks(key);
 const names = Object.keys(CHECKS);
 
-const USAGE = `Usage: npm run release:check -- [--ci-passed COMMIT] [${names.join("|")}]...
+const USAGE = `Usage: npm run release:check -- [${names.join("|")}]...
 
 Runs the named checks. By default, runs those that have not passed on this code, and those that read
 the manual. Needs root, QEMU, the programs that .ci/run installs, and an idle host. Exits with 0
-only if every check has passed.
-
-  --ci-passed COMMIT  states that every part of CI has passed on COMMIT. If its code and tests are the
-                      same, this replaces the check ci, whose files CI runs in the same form`;
+only if every check has passed.`;
 
 function fail(message) {
   console.error(`release:check: ${message}`);
@@ -44,18 +41,16 @@ function fail(message) {
 const git = (...args) => output("git", args).trim();
 
 function readArguments() {
-  const options = { "ci-passed": { type: "string" }, help: { type: "boolean" } };
+  const options = { help: { type: "boolean" } };
   try {
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
-    const ciCommit = values["ci-passed"];
-    const ciKey = ciCommit === undefined ? null : treeKey(CHECKS.ci, { commit: ciCommit });
-    return { args: positionals, ciCommit, ciKey, wantsHelp: values.help };
+    return { args: positionals, wantsHelp: values.help };
   } catch (error) {
     return fail(`${error.message}\n\n${USAGE}`);
   }
 }
 
-const { args, ciCommit, ciKey, wantsHelp } = readArguments();
+const { args, wantsHelp } = readArguments();
 if (wantsHelp) {
   console.log(USAGE);
   process.exit(0);
@@ -81,12 +76,10 @@ function resultOf(name) {
     : { state: "not run", seconds: 0 };
 }
 
-function print(name, { state, seconds, ciCommit }) {
-  const detail =
-    ciCommit === undefined
-      ? `${(seconds / 60).toFixed(1).padStart(6)} min`
-      : `in CI, on ${ciCommit}`;
-  console.log(`  ${name.padEnd(15)} ${state.padEnd(7)} ${detail}`);
+function print(name, { state, seconds }) {
+  console.log(
+    `  ${name.padEnd(15)} ${state.padEnd(7)} ${(seconds / 60).toFixed(1).padStart(6)} min`,
+  );
 }
 
 const isPending = (name) => resultOf(name).state !== "passed";
@@ -132,14 +125,6 @@ async function run(name) {
   print(name, result);
 }
 
-if (ciKey !== null) {
-  if (ciKey !== treeKey(CHECKS.ci)) fail(`the code or CI's tests have changed since ${ciCommit}`);
-  // A failure on this host is not overruled.
-  if (!existsSync(pathOf("ci"))) {
-    const result = { state: "passed", seconds: 0, ciCommit: git("rev-parse", "--short", ciCommit) };
-    writeFileSync(pathOf("ci"), JSON.stringify(result));
-  }
-}
 removeVmRelease();
 await runInOrder(CHECKS, args.length > 0 ? args : names.filter(isDue), { prepare, run });
 removeVmRelease();
