@@ -15,7 +15,7 @@ import type { ClientListener } from "./listeners/client-listener.ts";
 import type { Listeners } from "./listeners/listeners.ts";
 import type { GrpcMember } from "./member/grpc-member.ts";
 import { memberProbe } from "./member/probe.ts";
-import { GrpcMetrics } from "./metrics/grpc-metrics.ts";
+import type { GrpcMetrics } from "./metrics/grpc-metrics.ts";
 import { linuxFiles, memoryUsage, readOpenFilesLimit } from "./metrics/process-metrics.ts";
 import { wireMetrics } from "./metrics-wiring.ts";
 import type { ServerDependencies } from "./server-dependencies.ts";

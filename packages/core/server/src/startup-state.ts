@@ -1,22 +1,22 @@
 /** The state that the steps of a startup pass to each other. */
 
-import { StopStack } from "@kvorum/base";
+import type { StopStack } from "@kvorum/base";
 import type { GrpcRoutes } from "@kvorum/http2";
 import type { Bootstrap } from "@kvorum/member";
-import { CachingResolver } from "@kvorum/net";
-import { type Logger, MetricsRegistry } from "@kvorum/telemetry";
-import { Passwords } from "./auth/passwords.ts";
+import type { CachingResolver } from "@kvorum/net";
+import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
+import type { Passwords } from "./auth/passwords.ts";
 import type { TokenAuthority } from "./auth/signed-tokens.ts";
-import { TokenSharing } from "./auth/token-sharing.ts";
+import type { TokenSharing } from "./auth/token-sharing.ts";
 import type { ServerConfig } from "./config/server-config.ts";
-import { ExtensionRuntime } from "./extensions/extension-runtime.ts";
+import type { ExtensionRuntime } from "./extensions/extension-runtime.ts";
 import type { HttpBuffers } from "./http/buffers/http-buffers.ts";
-import { RouteTable } from "./http/route-table.ts";
+import type { RouteTable } from "./http/route-table.ts";
 import type { ClientListener } from "./listeners/client-listener.ts";
 import type { Listeners } from "./listeners/listeners.ts";
-import { createServerMetrics } from "./metrics/families.ts";
-import { GrpcMetrics } from "./metrics/grpc-metrics.ts";
-import { openMember } from "./open-member.ts";
+import type { createServerMetrics } from "./metrics/families.ts";
+import type { GrpcMetrics } from "./metrics/grpc-metrics.ts";
+import type { openMember } from "./open-member.ts";
 import type { ServerDependencies } from "./server-dependencies.ts";
 import type { Services } from "./services/index.ts";
 import type { MemberTls } from "./tls/create-tls.ts";

@@ -14,9 +14,9 @@ import { LeasingKv } from "./leasing-kv.ts";
 import {
   callWithoutTimeout,
   keyBytes,
-  LeasingCluster,
+  LossyCluster,
   SimulatedLink,
-} from "./testing/leasing-cluster.ts";
+} from "./testing/lossy-cluster.ts";
 
 const PREFIX = "own/";
 
@@ -30,7 +30,7 @@ interface Proxy {
 }
 
 /** @param speed - the rate of the proxy's clock relative to simulated time */
-function startProxy(cluster: LeasingCluster, speed = 1, token?: string): Proxy {
+function startProxy(cluster: LossyCluster, speed = 1, token?: string): Proxy {
   const { time } = cluster;
   const clock: Clock = {
     monotonicMs: () => time.monotonicMs() * speed,
@@ -87,13 +87,13 @@ async function run<Result>(time: FakeTime, work: Promise<Result>): Promise<Resul
 
 interface Scene {
   readonly time: FakeTime;
-  readonly cluster: LeasingCluster;
+  readonly cluster: LossyCluster;
   readonly records: () => readonly string[];
 }
 
 async function withScene(work: (scene: Scene) => Promise<void>): Promise<void> {
   const time = new FakeTime();
-  const cluster = new LeasingCluster(time, new SeededRandom(1));
+  const cluster = new LossyCluster(time, new SeededRandom(1));
   const records = () => cluster.names().filter((name) => name.startsWith(PREFIX));
   await run(time, work({ time, cluster, records }));
 }
@@ -188,7 +188,7 @@ const RUN_MS = 150_000;
 async function randomRun(seed: number): Promise<{ recalled: number; lostWrites: number }> {
   const random = new SeededRandom(seed);
   const time = new FakeTime();
-  const cluster = new LeasingCluster(time, random);
+  const cluster = new LossyCluster(time, random);
   const proxies = [1, 0.95, 1.05].map((speed) => startProxy(cluster, speed));
   let lostWrites = 0;
   let valuesCount = 0;

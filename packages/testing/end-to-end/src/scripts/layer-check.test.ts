@@ -92,7 +92,7 @@ test("the table of layers cannot grant an exception to the order", async (t) => 
     `${LIBRARY} may not import ${AUDIT} from a higher group`,
     `${AUDIT} may not import commands/etcdctl from a higher group`,
     "features/join is test-only, so it belongs in testing",
-    "misc/bridge is in none of the groups: core, client, tooling, features, commands, compat, testing",
+    "misc/bridge is in none of the groups: core, client, tooling, features, commands, testing",
   ]);
 });
 

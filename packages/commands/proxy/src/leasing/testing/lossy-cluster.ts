@@ -29,7 +29,7 @@ const methods = {
 /** The revision of the first write. */
 const FIRST_REVISION = 2;
 
-export class LeasingCluster {
+export class LossyCluster {
   readonly time: FakeTime;
   readonly random: Random;
   readonly #model = new ReferenceModel();
@@ -133,9 +133,9 @@ export class SimulatedLink implements LeasingCluster, KvService {
   isCut = false;
   /** The percentage of calls that get no response. */
   lostPercent = 0;
-  readonly #cluster: LeasingCluster;
+  readonly #cluster: LossyCluster;
 
-  constructor(cluster: LeasingCluster) {
+  constructor(cluster: LossyCluster) {
     this.#cluster = cluster;
   }
 
