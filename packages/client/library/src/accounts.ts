@@ -173,29 +173,4 @@ export class Accounts {
       permissionSchema,
     );
   }
-
-  /** @deprecated Use `grantRole()`. */
-  giveRole(user: string, role: string, options: CallOptions = {}): Promise<void> {
-    return this.grantRole(user, role, options);
-  }
-
-  /** @deprecated Use `revokeRole()`. */
-  takeRole(user: string, role: string, options: CallOptions = {}): Promise<void> {
-    return this.revokeRole(user, role, options);
-  }
-
-  /** @deprecated Use `grantPermission()`. */
-  allow(
-    role: string,
-    access: Access,
-    selection: Key | KeyRange,
-    options: CallOptions = {},
-  ): Promise<void> {
-    return this.grantPermission(role, access, selection, options);
-  }
-
-  /** @deprecated Use `revokePermission()`. */
-  forbid(role: string, selection: Key | KeyRange, options: CallOptions = {}): Promise<void> {
-    return this.revokePermission(role, selection, options);
-  }
 }

@@ -31,7 +31,7 @@ export type { RawApi, RawOptions, RawRequest, RawStream } from "./raw.ts";
 export { Barrier, Notice, type Participation, Rendezvous } from "./recipes/barriers.ts";
 export { Counter } from "./recipes/counter.ts";
 export { Election, type Leadership } from "./recipes/election.ts";
-export type { Holding, HoldOptions, LockHandle } from "./recipes/holding.ts";
+export type { HoldOptions, LockHandle } from "./recipes/holding.ts";
 export { type LiveChange, LiveMap, type LiveOptions } from "./recipes/live-map.ts";
 export { LiveValue } from "./recipes/live-value.ts";
 export { Mutex } from "./recipes/mutex.ts";

@@ -316,9 +316,9 @@ test("a resumed import says which keys its undo command omits", async (t) => {
 test("a reader can check, and a denied write is not reported as uncertain", async (t) => {
   const { etcd, kvorum } = await start(t);
   await etcd.auth.addRole("reader");
-  await etcd.auth.allow("reader", "read", { prefix: "a/" });
+  await etcd.auth.grantPermission("reader", "read", { prefix: "a/" });
   await etcd.auth.addUser("bob", "pw");
-  await etcd.auth.giveRole("bob", "reader");
+  await etcd.auth.grantRole("bob", "reader");
   await enableAuth(etcd);
   const line = "import - --prefix a/ --prune --user bob:pw";
   assert.equal((await kvorum(`${line} --check`, "b: 1")).exit, 7);

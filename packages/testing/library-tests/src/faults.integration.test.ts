@@ -62,7 +62,7 @@ test(`recipes under faults, seed ${seed}, ${minutes} simulated minutes`, async (
     repeat(signal, async () => {
       for await (const item of queue.take({ signal, ttlSeconds: 5 })) {
         perhapsFinished.add(item.value);
-        if (await item.finish()) finished.push(item.value);
+        if (await item.ack()) finished.push(item.value);
         perhapsFinished.delete(item.value);
       }
     }),
@@ -87,7 +87,7 @@ test(`recipes under faults, seed ${seed}, ${minutes} simulated minutes`, async (
   const rest = new Queue(judge, "queue");
   while ((await rest.size()) > 0) {
     for await (const item of rest.take()) {
-      if (await item.finish()) finished.push(item.value);
+      if (await item.ack()) finished.push(item.value);
       break;
     }
   }

@@ -131,7 +131,7 @@ scenario("a failing job backs off, then becomes a dead letter", async (etcd, ser
     { id, value: "bad", attempts: 2, lastError: "no" },
   ]);
   assert.equal(await queue.retryDeadLetter(id), true);
-  for (let attempt = 1; attempt <= 2; attempt++) await (await next()).giveBack();
+  for (let attempt = 1; attempt <= 2; attempt++) await (await next()).nack({ delaySeconds: 0 });
   await queue.push("last");
   await (await next()).ack();
   assert.deepEqual([await queue.deleteDeadLetter(id), await etcd.count({})], [true, 0]);

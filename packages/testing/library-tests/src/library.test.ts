@@ -253,11 +253,11 @@ test("users can access only what their roles permit", async () => {
   const { auth } = etcd;
   await auth.addUser("root", "secret");
   await auth.addRole("root");
-  await auth.giveRole("root", "root");
+  await auth.grantRole("root", "root");
   await auth.addUser("reader", "pass");
   await auth.addRole("read-app");
-  await auth.allow("read-app", "read", { prefix: "app/" });
-  await auth.giveRole("reader", "read-app");
+  await auth.grantPermission("read-app", "read", { prefix: "app/" });
+  await auth.grantRole("reader", "read-app");
   await auth.enable();
   try {
     const reader = server.client({ user: "reader", password: "pass" });
@@ -320,7 +320,7 @@ test("snapshot() re-authenticates if the token has expired", async () => {
   await using own = await startEtcd({ flags: { "auth-token-ttl": 5 } });
   const { auth } = own.client();
   await auth.addUser("root", "secret");
-  await auth.giveRole("root", "root");
+  await auth.grantRole("root", "root");
   await auth.enable();
   const root = own.client({ user: "root", password: "secret", timeoutMs: 60_000 });
   await root.put("k", "v");

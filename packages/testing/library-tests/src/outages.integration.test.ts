@@ -44,7 +44,7 @@ test("a client re-authenticates after a server restart invalidates its token", a
   await using server = await startEtcd();
   const admin = server.client();
   await admin.auth.addUser("root", "secret");
-  await admin.auth.giveRole("root", "root");
+  await admin.auth.grantRole("root", "root");
   await admin.auth.enable();
   using etcd = new Etcd({ endpoints: server.endpoints, user: "root", password: "secret" });
   await etcd.put("k", "1");

@@ -193,12 +193,12 @@ test("Queue: items finish once, by priority and age, and a dead consumer's items
   const stop = new AbortController();
   for await (const item of queue.take({ signal: stop.signal })) {
     done.push(item.value);
-    assert.equal(await item.finish(), true);
+    assert.equal(await item.ack(), true);
     if (done.length === 3) await lazy.return(undefined);
     if (done.length === 4) break;
   }
   assert.deepEqual(done, ["b", "c", "late", "a"]);
-  assert.equal(await kept.finish(), false);
+  assert.equal(await kept.ack(), false);
   assert.equal(await queue.size(), 0);
 });
 
@@ -261,7 +261,7 @@ test("Schedule: exactly one of several processes runs each occurrence", async ()
   assert.equal(new Set(runs).size, runs.length);
 });
 
-test("a delayed queue item waits without blocking others, and giveBack() never delays", async () => {
+test("a delayed queue item waits without blocking others, and nack() can retry immediately", async () => {
   await using server = await startEtcd();
   const queue = new Queue(server.client(), "jobs");
   await queue.push("later", { delaySeconds: 3_600 });
@@ -270,7 +270,7 @@ test("a delayed queue item waits without blocking others, and giveBack() never d
   for (let attempt = 1; attempt <= 12; attempt++) {
     const item = (await items.next()).value!;
     assert.deepEqual([item.value, item.attempts], ["now", attempt]);
-    await (attempt < 12 ? item.giveBack() : item.ack());
+    await (attempt < 12 ? item.nack({ delaySeconds: 0 }) : item.ack());
   }
   assert.equal(await queue.size(), 1);
   await server.advance(3_601_000);

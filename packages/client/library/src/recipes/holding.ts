@@ -33,9 +33,6 @@ export interface HoldOptions extends WaitOptions {
   readonly lease?: Lease;
 }
 
-/** @deprecated Use `LockHandle`. */
-export type Holding = LockHandle;
-
 /**
  * A held lock, semaphore permit, barrier or leadership. It is lost if its lease expires or its
  * key is deleted.

@@ -23,7 +23,7 @@ function work(store: Store): { done: string[]; end: Promise<void>; stop: AbortCo
   const stop = new AbortController();
   const end = (async () => {
     for await (const item of new Queue(store, "q").take({ signal: stop.signal })) {
-      if (await item.finish()) done.push(item.value);
+      if (await item.ack()) done.push(item.value);
     }
   })();
   return { done, end, stop };
@@ -162,9 +162,9 @@ test("Queue: finish() can be retried if its response is lost", async () => {
   await queue.push("a");
   for await (const item of queue.take()) {
     etcd.onResponse = timeOut;
-    await assert.rejects(item.finish());
+    await assert.rejects(item.ack());
     etcd.onResponse = () => {};
-    assert.deepEqual([await item.finish(), await queue.size()], [true, 0]);
+    assert.deepEqual([await item.ack(), await queue.size()], [true, 0]);
     break;
   }
 });
@@ -175,13 +175,13 @@ test("Queue: finish() returns false if another worker finished the item", async 
   await new Queue(store, "q").push("a");
   for await (const item of new Queue(store, "q").take()) {
     etcd.onCall = timeOut;
-    await assert.rejects(item.finish());
+    await assert.rejects(item.ack());
     etcd.onCall = () => {};
     for (const id of etcd.leases.keys()) etcd.endLease(id);
     const next = work(store);
     await settled();
     assert.deepEqual(next.done, ["a"]);
-    assert.equal(await item.finish(), false);
+    assert.equal(await item.ack(), false);
     next.stop.abort();
     await next.end;
     break;

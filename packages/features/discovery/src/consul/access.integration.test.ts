@@ -36,9 +36,9 @@ async function startWithAuth(
   const root = new Etcd({ endpoints: [member.url], user: "root", password: "pw" });
   t.after(() => root.close());
   for (const prefix of ["consul/app/", "services/web/", "kvorum/catalog/services/web/"]) {
-    await root.auth.allow("alice", "read and write", { prefix });
+    await root.auth.grantPermission("alice", "read and write", { prefix });
   }
-  await root.auth.allow("alice", "read", { prefix: "services/db/" });
+  await root.auth.grantPermission("alice", "read", { prefix: "services/db/" });
   return member;
 }
 
@@ -163,7 +163,7 @@ test("deregistration is denied if the caller may write only the listing", async 
   const { register, send, url } = await startWithAuth(t);
   const root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
   t.after(() => root.close());
-  await root.auth.allow("alice", "read and write", { prefix: "services/cache/" });
+  await root.auth.grantPermission("alice", "read and write", { prefix: "services/cache/" });
   await register({ Name: "cache" }, as("root:pw"));
   assert.equal((await send("PUT agent/service/deregister/cache", alice)).status, 403);
   assert.equal(await root.count({ prefix: "services/cache/" }), 1);
@@ -321,7 +321,7 @@ test("sessions belong to their creator, and locks and transactions need permissi
   assert.equal((await ok("PUT txn", txn("get-tree", ""))).json.Results.length, 1);
   assert.equal((await ok(`PUT kv/app/a?acquire=${own}`, alice)).json, true);
 
-  await root.auth.allow("alice", "write", { prefix: "consul/drop/" });
+  await root.auth.grantPermission("alice", "write", { prefix: "consul/drop/" });
   await ok("PUT kv/drop/a", { ...alice, body: "1" });
   assert.equal((await send("GET kv/drop/a", alice)).status, 403);
   assert.equal(await root.get("consul/drop/a"), "1");
@@ -357,7 +357,7 @@ test("naming a node reveals nothing about it, and a node reveals no hidden insta
     assert.match(text, /critical/);
     assert.doesNotMatch(text, /private|10\.9\.9\.9/);
   }
-  await root.auth.allow("alice", "read", { prefix: "kvorum/catalog/nodes/" });
+  await root.auth.grantPermission("alice", "read", { prefix: "kvorum/catalog/nodes/" });
   for (const text of [await plain("nodes"), (await ok("GET catalog/nodes", alice)).text]) {
     assert.match(text, /10\.9\.9\.9/);
     assert.doesNotMatch(text, /n2|10\.8\.8\.8/);
@@ -492,7 +492,7 @@ test("with auth, lookups of services and nodes are case-sensitive", async (t) =>
 test("a registration that may not change its node moves none of the node's services", async (t) => {
   const { ok, send, url } = await startWithAuth(t);
   using root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
-  await root.auth.allow("alice", "read", { prefix: "kvorum/catalog/nodes/" });
+  await root.auth.grantPermission("alice", "read", { prefix: "kvorum/catalog/nodes/" });
   const body = (Address: string) => ({ Node: "n", Address, Service: { Service: "web", Port: 1 } });
   await ok("PUT catalog/register", { ...as("root:pw"), body: body("10.0.0.1") });
   await ok("PUT catalog/register", { ...alice, body: body("10.0.0.1") });

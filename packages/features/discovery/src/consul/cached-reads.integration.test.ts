@@ -48,9 +48,9 @@ for (const seed of testSeeds("1-1")) {
         else if (action < 6) await root.delete(`consul/${name}`);
         else if (action < 7) await root.maintenance.compact((await root.put("x", "")).revision);
         else if (action < 9) {
-          if (granted.delete(prefix)) await root.auth.forbid("alice", { prefix });
+          if (granted.delete(prefix)) await root.auth.revokePermission("alice", { prefix });
           else {
-            await root.auth.allow("alice", "read", { prefix });
+            await root.auth.grantPermission("alice", "read", { prefix });
             granted.add(prefix);
           }
         } else if (action < 10) {

@@ -143,12 +143,12 @@ test("a stream has only readable keys, is audited, and fails if its permission i
     `--audit-policy-file=${policy}`,
   ]);
   const root = await rootOf(t, member);
-  await root.auth.allow("alice", "read", { from: "consul/big/11", to: "consul/big/19" });
-  await root.auth.allow("alice", "read", { prefix: "consul/big/2" });
+  await root.auth.grantPermission("alice", "read", { from: "consul/big/11", to: "consul/big/19" });
+  await root.auth.grantPermission("alice", "read", { prefix: "consul/big/2" });
   const readable = NAMES.filter((name) => !/1[09]/.test(name));
   assertEntries((await member.ok(`GET kv/?recurse&${alice}`)).json, readable);
   const revoked = await member.open(`?recurse&${alice}`);
-  await root.auth.forbid("alice", { prefix: "consul/big/2" });
+  await root.auth.revokePermission("alice", { prefix: "consul/big/2" });
   await assert.rejects(revoked.toArray(), { code: "ECONNRESET" });
   await member.server.stop();
   const pages = readFileSync(log, "utf8").match(/"user":"alice".*"api":"consul".*"bytes":\d{7}/g);
@@ -212,7 +212,7 @@ test("a folder appears once if it has a live, readable key, and the index covers
   assert.equal(after.index, before.index + 2);
   const root = await rootOf(t, member);
   for (const name of ["a/1", "a/3", "b/", "c/2"])
-    await root.auth.allow("alice", "read", { prefix: `consul/é/${name}` });
+    await root.auth.grantPermission("alice", "read", { prefix: `consul/é/${name}` });
   assert.deepEqual((await list(`separator=/&${alice}`)).json, ["é/a/"]);
 });
 

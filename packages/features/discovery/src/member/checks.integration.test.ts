@@ -163,10 +163,12 @@ describe("health checks", { concurrency: true }, () => {
       /--catalog-prefix is "alice\/"/,
     );
     await etcd.auth.addRole("owner");
-    await etcd.auth.allow("owner", "read and write", { prefix: "kvorum/catalog/services/web/" });
-    await etcd.auth.allow("owner", "read", { prefix: "alice/" });
+    await etcd.auth.grantPermission("owner", "read and write", {
+      prefix: "kvorum/catalog/services/web/",
+    });
+    await etcd.auth.grantPermission("owner", "read", { prefix: "alice/" });
     await etcd.auth.addUser("bob", "pw");
-    await etcd.auth.giveRole("bob", "owner");
+    await etcd.auth.grantRole("bob", "owner");
     await enableAuth(etcd);
     using bob = new Etcd({ endpoints: url, user: "bob", password: "pw" });
     await assert.rejects(

@@ -134,20 +134,6 @@ for (const release of storedReleases()) {
       assert.equal(await readFailedHost(member), "h1 r1 8080 critical");
     });
   }
-
-  const program = join(folder, "program.mjs");
-  if (existsSync(program)) {
-    test(`a program written against ${release} passes unchanged`, () => {
-      const { status, stdout, stderr } = spawnSync(process.execPath, [program, repositoryRoot]);
-      // The last check of this program expects json() to round a 64-bit ID to a number.
-      if (release === "d7d70f38")
-        assert.match(
-          `${stderr}`,
-          /actual: '\{"id":1234567890123456789,"visits":2,"hasNumber":false\}'/,
-        );
-      else assert.equal(status, 0, `${stdout}${stderr}`);
-    });
-  }
 }
 
 /** @param prepare - writes the input to `scratch`, and returns the arguments for `kvorum`. */

@@ -97,10 +97,10 @@ export async function clusterFlags(size: number): Promise<string[][]> {
 export async function enableAuth(etcd: Etcd): Promise<void> {
   await etcd.auth.addUser("root", "pw");
   await etcd.auth.addRole("root");
-  await etcd.auth.giveRole("root", "root");
+  await etcd.auth.grantRole("root", "root");
   await etcd.auth.addUser("alice", "secret");
   await etcd.auth.addRole("alice");
-  await etcd.auth.allow("alice", "read and write", { prefix: "alice/" });
-  await etcd.auth.giveRole("alice", "alice");
+  await etcd.auth.grantPermission("alice", "read and write", { prefix: "alice/" });
+  await etcd.auth.grantRole("alice", "alice");
   await etcd.auth.enable();
 }

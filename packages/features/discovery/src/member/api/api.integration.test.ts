@@ -127,9 +127,9 @@ test("a caller sees and changes only what its permissions cover", async (t) => {
   await api.send("PUT /services/db/a", { body: { address: "c:1" } });
   await until(async () => (await etcd.get("services/web/a")) !== null);
   await etcd.auth.addRole("reader");
-  await etcd.auth.allow("reader", "read and write", { prefix: "services/web/" });
+  await etcd.auth.grantPermission("reader", "read and write", { prefix: "services/web/" });
   await etcd.auth.addUser("bob", "pw");
-  await etcd.auth.giveRole("bob", "reader");
+  await etcd.auth.grantRole("bob", "reader");
   await enableAuth(etcd);
   const asBob = { headers: basic("bob", "pw") };
   const { services } = (await api.send("GET /services", asBob)).json;
