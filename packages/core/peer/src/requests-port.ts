@@ -16,15 +16,9 @@ export interface PeerVersions {
   readonly storage: string | null;
   /**
    * Whether the member identifies itself as Kvorum rather than Go etcd. A Kvorum member can read
-   * every log entry format.
+   * every log entry format, applies v2 API requests, and claims the key of a retried Lock call.
    */
   readonly isKvorum?: boolean;
-  /**
-   * Whether a Kvorum member applies v2 API requests. The first Kvorum release does not apply them.
-   */
-  readonly appliesV2?: boolean;
-  /** Whether the member's Lock and Campaign calls claim an existing waiter key by writing it. */
-  readonly claimsLockKeys?: boolean;
 }
 
 export interface PeerHash {
@@ -109,7 +103,7 @@ export interface PeerRequests {
    */
   renewLease(urls: readonly string[], id: bigint, options: RequestLimits): Promise<number>;
   /**
-   * Returns null if the member does not accept batches, like Go etcd and Kvorum 0.3.0. Rejects with
+   * Returns null if the member does not accept batches, like Go etcd. Rejects with
    * the retryable errors of renewLease.
    */
   renewLeases(
@@ -210,7 +204,4 @@ export interface PeerServices {
 }
 
 /** The implementation and version that a member runs. */
-export type PeerRelease = Pick<
-  PeerVersions,
-  "server" | "isKvorum" | "appliesV2" | "claimsLockKeys"
->;
+export type PeerRelease = Pick<PeerVersions, "server" | "isKvorum">;

@@ -17,7 +17,7 @@ test("consecutive updates are all saved under Windows' file rules", options, (t)
   const file = new PeerReleaseFile(directory, { fileSystem: new WindowsFileSystem(), logger });
   const releases = new Map();
   for (const id of [1n, 2n]) {
-    file.update(releases.set(id, { server: "3.6.17", isKvorum: false, appliesV2: false }));
+    file.update(releases.set(id, { server: "3.6.17", isKvorum: false }));
   }
   assert.deepEqual(file.read(), releases);
   assert.deepEqual(lines, []);

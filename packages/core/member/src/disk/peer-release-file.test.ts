@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { checkPowerLosses, type SimulatedDisk } from "@kvorum/storage/testing";
 import { PeerReleaseFile } from "./peer-release-file.ts";
 
-const releases = (server: string) => new Map([[1n, { server, isKvorum: true, appliesV2: false }]]);
+const releases = (server: string) => new Map([[1n, { server, isKvorum: true }]]);
 const fileOn = (disk: SimulatedDisk) =>
   new PeerReleaseFile("/", { fileSystem: disk.fileSystem(), logger: { warn: () => {} } });
 

@@ -65,7 +65,13 @@ export class PeerReleaseFile {
   #replace(releases: ReadonlyMap<bigint, PeerRelease>, blocks: boolean): void {
     const { fileSystem } = this.#dependencies;
     const temporary = `${this.#path}.tmp`;
-    const records = [...releases].map(([id, release]) => ({ id: memberIdText(id), ...release }));
+    const records = [...releases].map(([id, { server, isKvorum }]) => ({
+      id: memberIdText(id),
+      server,
+      isKvorum,
+      // 0.13.0 reads this field after a rollback.
+      appliesV2: isKvorum,
+    }));
     try {
       fileSystem.remove(temporary);
       const file = fileSystem.open(temporary, "create");
@@ -107,14 +113,11 @@ function parse(json: string): Map<bigint, PeerRelease> {
   if (!Array.isArray(records)) throw new SyntaxError("expected an array");
   return new Map(
     records.map((record: { readonly [name: string]: unknown } | null) => {
-      const { id, server, isKvorum, appliesV2 } = record ?? {};
+      const { id, server, isKvorum } = record ?? {};
       if (typeof id !== "string" || typeof server !== "string") {
         throw new SyntaxError("a record has no ID or version");
       }
-      return [
-        BigInt(`0x${id}`),
-        { server, isKvorum: isKvorum === true, appliesV2: appliesV2 === true },
-      ];
+      return [BigInt(`0x${id}`), { server, isKvorum: isKvorum === true }];
     }),
   );
 }

@@ -15,7 +15,7 @@ import {
 import { PeerGate } from "./peer-gate.ts";
 
 const { MsgApp, MsgProp, MsgSnap } = raftpb.MessageType;
-const KVORUM = { server: "3.7.1", isKvorum: true, appliesV2: true };
+const KVORUM = { server: "3.7.1", isKvorum: true };
 const GO_35 = { server: "3.5.21" };
 const GO_36 = { server: "3.6.17" };
 const PEER = { id: 2n, name: "b", peerUrls: ["http://b:1"], clientUrls: [], isLearner: false };

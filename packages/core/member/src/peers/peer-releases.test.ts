@@ -6,7 +6,7 @@ import { PeerReleaseFile } from "../disk/peer-release-file.ts";
 import { recordLog } from "../testing/fakes.ts";
 import { PeerReleases } from "./peer-releases.ts";
 
-const KVORUM = { server: "3.7.1", isKvorum: true, appliesV2: true };
+const KVORUM = { server: "3.7.1", isKvorum: true };
 
 /** Sets up member 1 with peer 2. Each call of `start` is a restart on the same disk. */
 function setUp({ clusterVersion = "3.7.0", clientUrls = ["http://a"] } = {}) {
@@ -43,7 +43,6 @@ test("each connection renews the record, which outlasts the peer's downtime and 
     [{ server: "3.7.1" }, [true, true, 2n]],
     [{ server: "3.6.17" }, [true, true, 2n]],
     [{ server: "3.5.30" }, [true, true, null]],
-    [{ ...KVORUM, appliesV2: false }, [false, false, 2n]],
   ] as const) {
     peer.release = release;
     releases.connected(2n);
@@ -80,6 +79,27 @@ test("the file format of release 0.4.0 is read", () => {
   const json = '[{"id":"2","server":"3.7.4","isKvorum":false,"appliesV2":false}]\n';
   fileSystem.open("/data/member/kvorum.peers", "create").write(0, Buffer.from(json));
   assert.deepEqual(summary(start()), [true, true, 2n]);
+});
+
+test("the file has the field that 0.13.0 needs after a rollback", () => {
+  const { start, peer, fileSystem } = setUp();
+  peer.release = KVORUM;
+  start().connected(2n);
+  const file = fileSystem.open("/data/member/kvorum.peers", "read");
+  assert.deepEqual(JSON.parse(Buffer.from(file.read(0, file.sizeBytes())).toString()), [
+    { id: "2", ...KVORUM, appliesV2: true },
+  ]);
+});
+
+test("only a Kvorum peer that was identified since startup claims lock keys", () => {
+  const { start, peer } = setUp();
+  const releases = start();
+  peer.release = { server: "3.7.4" };
+  assert.equal(releases.allClaimLockKeys, false);
+  peer.release = KVORUM;
+  assert.equal(releases.allClaimLockKeys, true);
+  peer.release = null;
+  assert.deepEqual([releases.allClaimLockKeys, start().allClaimLockKeys], [true, false]);
 });
 
 test("a corrupt file is logged and treated as empty", () => {

@@ -27,8 +27,8 @@ export interface PeerReleasesOptions {
 }
 
 /** Whether a release can apply v2 API requests and load v2 keys from a snapshot. */
-export function hasV2Store({ server, isKvorum, appliesV2 }: PeerRelease): boolean {
-  return isKvorum === true ? appliesV2 === true : isNewerVersion("3.6.0", server);
+export function hasV2Store({ server, isKvorum }: PeerRelease): boolean {
+  return isKvorum === true || isNewerVersion("3.6.0", server);
 }
 
 export class PeerReleases {
@@ -36,8 +36,6 @@ export class PeerReleases {
   readonly #recorded: Map<bigint, PeerRelease>;
   /** The peers that have been identified since startup. */
   readonly #identified = new Set<bigint>();
-  /** The identified peers that claim lock keys. Not stored, because it is safe to assume none. */
-  readonly #claiming = new Set<bigint>();
 
   constructor(options: PeerReleasesOptions) {
     this.#options = options;
@@ -119,7 +117,8 @@ export class PeerReleases {
   #claimsLockKeys(member: Member): boolean {
     if (member.id === this.#options.localId || !hasStarted(member)) return true;
     this.connected(member.id);
-    return this.#claiming.has(member.id);
+    // A record from before startup may be outdated, and it is safe to assume no claim.
+    return this.#identified.has(member.id) && this.#recorded.get(member.id)?.isKvorum === true;
   }
 
   #lastKnown(id: bigint): PeerRelease | null {
@@ -135,13 +134,10 @@ export class PeerReleases {
   }
 
   #record(id: bigint, release: PeerRelease): void {
-    const { server, isKvorum = false, appliesV2 = false } = release;
-    if (release.claimsLockKeys) this.#claiming.add(id);
-    else this.#claiming.delete(id);
+    const { server, isKvorum = false } = release;
     const { file, logger, members } = this.#options;
     const last = this.#recorded.get(id);
-    const isSame =
-      last?.server === server && last.isKvorum === isKvorum && last.appliesV2 === appliesV2;
+    const isSame = last?.server === server && last.isKvorum === isKvorum;
     if (isSame && this.#identified.has(id)) return;
     this.#identified.add(id);
     for (const { effect, fixedIn, needsAuth } of isKvorum ? [] : missingGoFixes(server)) {
@@ -153,7 +149,7 @@ export class PeerReleases {
       });
     }
     if (isSame) return;
-    this.#recorded.set(id, { server, isKvorum, appliesV2 });
+    this.#recorded.set(id, { server, isKvorum });
     for (const other of this.#recorded.keys()) {
       if (members.isRemoved(other)) this.#recorded.delete(other);
     }

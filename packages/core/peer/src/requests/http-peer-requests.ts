@@ -22,7 +22,7 @@ import {
   type RenewalBatch,
   type RequestLimits,
 } from "../requests-port.ts";
-import { APPLIES_V2, CLAIMS_LOCK_KEYS, KVORUM_HEADER } from "./kvorum-header.ts";
+import { KVORUM_HEADER } from "./kvorum-header.ts";
 import { decodeLease } from "./lease-response.ts";
 import { MAX_STATUS_BYTES } from "./limits.ts";
 import { decodeMemberList } from "./member-list.ts";
@@ -317,18 +317,11 @@ function readVersions({ headers, body }: HttpResponse): PeerVersions | null {
   if (fields === null) return null;
   const { etcdserver: server, etcdcluster: cluster, storage } = fields;
   if (typeof server !== "string" || server === "") return null;
-  const kind = headers[KVORUM_HEADER.toLowerCase()];
   return {
     server,
     cluster: isDecided(cluster, "not_decided") ? cluster : null,
     storage: isDecided(storage, "unknown") ? storage : null,
-    ...(kind === undefined
-      ? {}
-      : {
-          isKvorum: true,
-          appliesV2: Number(kind) >= APPLIES_V2,
-          claimsLockKeys: Number(kind) >= CLAIMS_LOCK_KEYS,
-        }),
+    ...(KVORUM_HEADER.toLowerCase() in headers && { isKvorum: true }),
   };
 }
 

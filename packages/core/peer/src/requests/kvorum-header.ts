@@ -4,7 +4,5 @@
  * header is used because the response body must match etcd's byte for byte.
  */
 export const KVORUM_HEADER = "X-Kvorum";
-/** The header's value in releases that apply v2 API requests. Earlier releases send 1. */
-export const APPLIES_V2 = 2;
-/** The header's value in releases whose Lock and Campaign calls claim an existing waiter key. */
-export const CLAIMS_LOCK_KEYS = 3;
+/** 0.13.0 treats a peer that sends less than 3 as one that lacks features. */
+export const KVORUM_HEADER_VALUE = "3";

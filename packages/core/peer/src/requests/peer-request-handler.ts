@@ -24,7 +24,7 @@ import {
 } from "../requests-port.ts";
 import { readBoundedBody } from "./bounded-body.ts";
 import { parseUint64 } from "./exact-json.ts";
-import { CLAIMS_LOCK_KEYS, KVORUM_HEADER } from "./kvorum-header.ts";
+import { KVORUM_HEADER, KVORUM_HEADER_VALUE } from "./kvorum-header.ts";
 import { encodeLeaseHead } from "./lease-response.ts";
 import {
   MAX_HASH_REQUEST_BYTES,
@@ -138,7 +138,7 @@ export class PeerRequestHandler {
     const body =
       `{"etcdserver":${jsonString(server)},"etcdcluster":${jsonString(cluster ?? "not_decided")},` +
       `"storage":${jsonString(storage ?? "unknown")}}`;
-    response.setHeader(KVORUM_HEADER, String(CLAIMS_LOCK_KEYS));
+    response.setHeader(KVORUM_HEADER, KVORUM_HEADER_VALUE);
     respond(response, 200, "application/json", body);
   }
 

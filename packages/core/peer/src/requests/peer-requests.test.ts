@@ -106,8 +106,6 @@ test("versions() distinguishes undecided or missing versions from known ones", a
   assert.deepEqual(await requests.versions(urls, LIMITS), {
     ...versions,
     isKvorum: true,
-    appliesV2: true,
-    claimsLockKeys: true,
   });
   const raw = await rawRequest(loopback.port, { method: "GET", path: "/version" });
   assert.equal(raw.text, '{"etcdserver":"3.7.1","etcdcluster":"not_decided","storage":"unknown"}');
@@ -116,8 +114,6 @@ test("versions() distinguishes undecided or missing versions from known ones", a
   assert.deepEqual(await requests.versions(urls, LIMITS), {
     ...versions,
     isKvorum: true,
-    appliesV2: true,
-    claimsLockKeys: true,
   });
   await using old = await serve((_request, response) =>
     response.end('{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}'),

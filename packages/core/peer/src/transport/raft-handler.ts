@@ -9,7 +9,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { messageOf } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
 import { readBoundedBody } from "../requests/bounded-body.ts";
-import { CLAIMS_LOCK_KEYS, KVORUM_HEADER } from "../requests/kvorum-header.ts";
+import { KVORUM_HEADER } from "../requests/kvorum-header.ts";
 import {
   ACCEPTED_COMMITS_HEADER,
   ACCEPTED_SNAPSHOT_HEADER,
@@ -184,13 +184,9 @@ export class RaftHandler {
     request.resume();
     peer.snapshotFormat = headerOf(request, ACCEPTED_SNAPSHOT_HEADER.toLowerCase()) ?? null;
     const takesCommits = headerOf(request, ACCEPTED_COMMITS_HEADER.toLowerCase()) === "1";
-    // Every Kvorum release sends one of these two headers, and Go etcd sends neither. The first
-    // release is the only one that lacks commit frames, and the only one that lacks the v2 store.
     peer.release = {
       server: headerOf(request, "x-server-version") ?? "",
-      isKvorum: takesCommits || peer.snapshotFormat !== null,
-      appliesV2: takesCommits,
-      claimsLockKeys: Number(headerOf(request, KVORUM_HEADER.toLowerCase())) >= CLAIMS_LOCK_KEYS,
+      isKvorum: headerOf(request, KVORUM_HEADER.toLowerCase()) !== undefined,
     };
     peer.attach(kind, socket, takesCommits);
   }

@@ -11,7 +11,7 @@
 import type { Socket } from "node:net";
 import { messageOf, type TimerHandle } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
-import { CLAIMS_LOCK_KEYS, KVORUM_HEADER } from "../requests/kvorum-header.ts";
+import { KVORUM_HEADER, KVORUM_HEADER_VALUE } from "../requests/kvorum-header.ts";
 import { AppendDecoder } from "./append-frames.ts";
 import { dial } from "./dial.ts";
 import {
@@ -131,7 +131,7 @@ export class StreamDialer implements ResponseSink {
     socket.write(
       `GET /raft/stream/${this.#kind}/${identity.localText} HTTP/1.1\r\n` +
         `Host: ${url.authority}\r\n${lines.join("")}` +
-        `${KVORUM_HEADER}: ${CLAIMS_LOCK_KEYS}\r\n` +
+        `${KVORUM_HEADER}: ${KVORUM_HEADER_VALUE}\r\n` +
         `${ACCEPTED_COMMITS_HEADER}: 1\r\nX-Raft-To: ${idText(this.#peerId)}\r\n\r\n`,
       "latin1",
     );

@@ -6,7 +6,6 @@ import { SeededRandom } from "@kvorum/base";
 import { IS_DRILL, seedSetting, testSeed } from "@kvorum/base/testing";
 import type { etcdserverpb as pb } from "@kvorum/proto";
 import {
-  buildRelease,
   type Cluster,
   type ClusterMember,
   clusterPrograms,
@@ -15,14 +14,12 @@ import {
   messageOf,
   pause,
   skipWithoutPrograms,
-  skipWithoutRelease,
   until,
   withCluster,
 } from "@kvorum/testkit";
 
 const FAULTS = ["kill", "freeze", "transfer", "stop"] as const;
 type Fault = (typeof FAULTS)[number];
-const WITHOUT_BOUND_WRITES = { version: "0.9.0", commit: "65279bb6" };
 const WRITERS_PER_MEMBER = 3;
 
 async function call<Response>(
@@ -67,21 +64,16 @@ async function increment(member: ClusterMember, key: string, signal: AbortSignal
   return counter;
 }
 
-// Building the old release takes much longer than the test.
-for (const isMixed of IS_DRILL ? [false, true] : [false]) {
-  test(`counters stay exact through lost leaders${isMixed ? ", alongside 0.9.0" : ""}`, {
-    skip: isMixed && skipWithoutRelease(WITHOUT_BOUND_WRITES),
-  }, async (t) => {
-    const seed = testSeed(1);
-    t.diagnostic(seedSetting(seed));
-    const random = new SeededRandom(seed);
-    const first = isMixed ? (await buildRelease(WITHOUT_BOUND_WRITES)).server : kvorumServer()!;
-    await withCluster({ programs: [first, kvorumServer()!, kvorumServer()!] }, async (cluster) => {
-      const old = isMixed ? cluster.members[0]! : null;
+test("counters stay exact through lost leaders", async (t) => {
+  const seed = testSeed(1);
+  t.diagnostic(seedSetting(seed));
+  const random = new SeededRandom(seed);
+  await withCluster(
+    { programs: [kvorumServer()!, kvorumServer()!, kvorumServer()!] },
+    async (cluster) => {
       const counters = [];
       for (let round = 0; round < FAULTS.length * (IS_DRILL ? 34 : 1); round++) {
         const fault = FAULTS[round % FAULTS.length]!;
-        if (old !== null && round % 8 < 4) await cluster.moveLeader(old);
         await settle(cluster);
         const leader = await cluster.leader();
         const stopped = new AbortController();
@@ -93,9 +85,7 @@ for (const isMixed of IS_DRILL ? [false, true] : [false]) {
         await pause(20 + random.below(50));
         await inject(cluster, fault, leader, random).finally(() => stopped.abort());
         for (const counter of await Promise.all(writers)) {
-          const isLost = fault === "kill" || fault === "freeze";
-          const mayFail =
-            counter.member === leader ? fault !== "transfer" : counter.member === old && isLost;
+          const mayFail = counter.member === leader && fault !== "transfer";
           if (!mayFail) assert.equal(counter.error, "", `${counter.key} after a ${fault}`);
           counters.push(counter);
         }
@@ -109,9 +99,9 @@ for (const isMixed of IS_DRILL ? [false, true] : [false]) {
         assert.ok(isExact, `${key} has version ${version} after ${count} puts`);
       }
       t.diagnostic(`${counters.reduce((sum, { count }) => sum + count, 0)} puts`);
-    });
-  });
-}
+    },
+  );
+});
 
 const MIXED = ["kvorum", "kvorum", "go"] as const;
 

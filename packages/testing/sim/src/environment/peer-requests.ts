@@ -51,8 +51,6 @@ export class SimulatedPeerRequests implements PeerRequests {
       Promise.resolve({
         ...services.versions(),
         isKvorum: true,
-        appliesV2: true,
-        claimsLockKeys: true,
       }),
     );
   }

@@ -127,7 +127,7 @@ export class SimulatedTransport implements PeerTransport {
   connectedReleaseOf(id: bigint): PeerRelease | null {
     if (this.activeSinceMs(id) === null) return null;
     const server = this.#peers.get(id)!.station!.serverVersion;
-    return { server, isKvorum: true, appliesV2: true, claimsLockKeys: true };
+    return { server, isKvorum: true };
   }
 
   proposalCapacityOf(id: bigint): number {

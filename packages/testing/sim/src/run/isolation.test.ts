@@ -257,7 +257,7 @@ for (const [caller, metadata, error] of [
 }
 
 for (const isLate of [false, true]) {
-  test(`next to an earlier release, a ${isLate ? "late" : "prompt"} withdrawal is ${isLate ? "dropped" : "applied"}`, async () => {
+  test(`next to Go etcd, a ${isLate ? "late" : "prompt"} withdrawal is ${isLate ? "dropped" : "applied"}`, async () => {
     const { cluster, network, leader, victim, run } = await setUpLock();
     for (const name of ["peersClaimLockKeys", "votersClaimLockKeys"])
       Object.defineProperty(victim.life!.member!.replica, name, { value: false });
