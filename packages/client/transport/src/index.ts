@@ -62,7 +62,7 @@ export {
   resolveSrv,
   type SrvRecord,
 } from "./srv-records.ts";
-export { referencedTimers, referencedTimers as systemTimers, systemClock } from "./system-ports.ts";
+export { referencedTimers, systemClock } from "./system-ports.ts";
 export type { ClientStream } from "./typed-stream.ts";
 export {
   isTemporary,

@@ -22,7 +22,7 @@ export { type PasswordAlgorithm, Passwords } from "./auth/passwords.ts";
 export { SignedTokens } from "./auth/signed-tokens.ts";
 export { newBootstrap } from "./cluster/founding.ts";
 export {
-  GrpcMember as Member,
+  GrpcMember,
   type MemberEnvironment,
   type MemberSettings,
 } from "./member/grpc-member.ts";

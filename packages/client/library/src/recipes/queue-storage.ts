@@ -11,9 +11,6 @@
  * - `fence`: exists once a call has had an unknown outcome; see queue-fence.ts.
  *
  * `kvorum import --prune` and `revert` recognize this layout; see `queue.ts` in key-formats.
- *
- * Release 0.1.0 uses only `items/` and `claims/`, so its workers and producers can share a queue
- * with this release. Its workers respect delays, but do not count attempts.
  */
 
 import { utf8ToBytes } from "@kvorum/base";
@@ -339,16 +336,6 @@ export class QueueStorage {
       ...(requeue ? [{ put: `items/${id}`, value: dead.valueBytes }] : releasingId(id)),
     ];
     return await this.#run([{ key: `dead/${id}`, revision: dead.revision }], operations, call);
-  }
-
-  /**
-   * If the queue is empty, deletes the attempt records that workers of release 0.1.0 left behind
-   * when they finished items.
-   */
-  async deleteOrphanedRecords(call: CallOptions): Promise<void> {
-    const records = { prefix: "attempts/" };
-    if ((await this.#keys.count(records, call)) === 0) return;
-    await this.#run([{ key: { prefix: "items/" }, exists: false }], [{ delete: records }], call);
   }
 
   async #delay(id: string, seconds: number, call: CallOptions): Promise<Operation<Uint8Array>> {

@@ -118,8 +118,6 @@ export interface Leading {
    * Requests that require a leader are accepted while this is true, and wait for the next leader.
    */
   readonly expectsLeader: boolean;
-  /** False after a process pause, until the next tick. */
-  readonly isTicking: boolean;
   /**
    * Time since the last contact with a leader, sampled at each tick. Infinity before the first
    * contact.

@@ -41,14 +41,9 @@ test("Ticker does not drift when its timer is slightly late", () => {
 });
 
 test("Ticker compensates for a pause with one extra tick, not with every missed tick", () => {
-  const { subject, time, armed, ticks, fireAt } = ticker(100);
+  const { subject, armed, ticks, fireAt } = ticker(100);
   subject.start();
-  time.nowMs = 1300;
-  assert.equal(subject.isOnTime, true);
-  time.nowMs = 9000;
-  assert.equal(subject.isOnTime, false);
   fireAt(9000);
-  assert.equal(subject.isOnTime, true);
   assert.equal(armed[0]!.delayMs, 0);
   fireAt(9000);
   assert.equal(armed[0]!.delayMs, 100);

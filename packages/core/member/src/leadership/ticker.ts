@@ -5,12 +5,6 @@
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 
-/**
- * Maximum number of intervals without a tick. After a longer gap, the process may have been paused
- * and may have lost leadership.
- */
-const MAX_LATE_TICKS = 3;
-
 export interface TickerOptions {
   readonly clock: Clock;
   readonly timers: Timers;
@@ -30,12 +24,6 @@ export class Ticker {
 
   constructor(options: TickerOptions) {
     this.#options = options;
-  }
-
-  /** Whether the last tick was recent, meaning that the process was not paused. */
-  get isOnTime(): boolean {
-    const { clock, intervalMs } = this.#options;
-    return clock.monotonicMs() - this.#tickedMs <= MAX_LATE_TICKS * intervalMs;
   }
 
   /** The time since the last tick, or 0 if no tick will follow. */

@@ -32,12 +32,12 @@ export interface PublishedStatus {
   readonly dbSizeBytes: number;
   readonly dbSizeInUseBytes: number;
   readonly quotaBytes: number;
-  /** The last synced log entry, committed or not. Releases before 0.4.0 do not report it. */
+  /** The last synced log entry, committed or not. */
   readonly lastIndex?: number;
   readonly lastTerm?: number;
   /** A learner's lag. Absent on a voter, and if the lag is unknown. */
   readonly learnerLagMs?: number;
-  /** Whether a WAL sync is at least five seconds old. Releases before 0.9.0 do not report it. */
+  /** Whether a WAL sync is at least five seconds old. */
   readonly isDiskStalled?: boolean;
   /**
    * The sections, keyed by extension name. Validate a section before use, because it may come from

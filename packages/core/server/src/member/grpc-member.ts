@@ -1,8 +1,6 @@
 /**
  * The member as seen by its gRPC services. Wraps the replica from `@kvorum/member` and adds caller
- * identification, response headers and request metrics. Applications written for the first release
- * embed this class as `Member`, so it also exposes the replica's components under the names used in
- * that release.
+ * identification, response headers and request metrics.
  */
 
 import type { UnaryCall } from "@kvorum/http2";
@@ -282,9 +280,6 @@ export class GrpcMember implements ServedMember {
   }
   get isLearner(): boolean {
     return this.replica.leadership.isLearner;
-  }
-  get isTicking(): boolean {
-    return this.replica.leadership.isTicking;
   }
   get expectsLeader(): boolean {
     return this.replica.leadership.expectsLeader;

@@ -21,8 +21,6 @@ export interface ServiceOptions
     Omit<LeaseServiceOptions & WatchServiceOptions, "leaderMonitor" | "longLived"> {
   readonly runSliced: RunSliced;
   readonly electionTimeoutMs: number;
-  /** @deprecated Ignored. The services use the member's clock. */
-  readonly nowMs?: () => number;
   /** Feature gate StopGRPCServiceOnDefrag: report unhealthy during defragmentation. */
   readonly stopsOnDefrag?: boolean;
 }

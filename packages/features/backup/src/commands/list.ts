@@ -60,8 +60,7 @@ function blocksOf(chain: ChainSummary): Block[] {
   const title = `Chain ${name}: ${count(fulls.length, "full snapshot")}, ${count(segments, "segment")}, ${formatSize(sizeBytes)}`;
   const notes = problems.map((problem) => `Problem: ${problem}`);
   if (fulls.length === 0) return [title, ...notes, "It cannot be restored."];
-  // A member of an earlier release reports neither holes nor the time.
-  notes.push(...(chain.holes ?? []).map((hole) => `Hole: ${hole}`));
+  notes.push(...chain.holes.map((hole) => `Hole: ${hole}`));
   if (chain.protected)
     notes.push("Retention keeps it, because the cluster was emptied or replaced afterwards.");
   if (chain.currentAt && problems.length === 0)

@@ -48,8 +48,7 @@ function detailsOf({
   archived,
   chain,
   errors,
-  // A member of an earlier release does not report holes.
-  holes = [],
+  holes,
   lastFull,
   lastVerified,
   stall = "",

@@ -331,11 +331,7 @@ export class Backups {
 /** Returns null if the member takes no backups, or publishes them in an unknown format. */
 function sectionOf(report: MemberReport): MemberBackupStatus | null {
   if (report.state !== "reported") return null;
-  // Releases before 0.4.0 do not report holes.
-  const section: Partial<MemberBackupStatus> = {
-    holes: [],
-    ...(report.status.sections["backup"] as object),
-  };
+  const section: Partial<MemberBackupStatus> = report.status.sections["backup"] ?? {};
   const isComplete =
     typeof section.destination === "string" &&
     typeof section.healthy === "boolean" &&

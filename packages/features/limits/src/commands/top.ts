@@ -12,14 +12,6 @@ import { combine, type Failure, SORT_COLUMNS, topBlocks } from "./top-view.ts";
 const CLEAR_SCREEN = "\x1b[H\x1b[2J";
 const MIN_INTERVAL_MS = 100;
 const reportCall = adminMethod<CallersReport>(CALLERS_CALL, "read");
-/** The fields that releases before 0.4.0 do not report. */
-const OLDER_USAGE = {
-  readsPerSecond: 0,
-  writesPerSecond: 0,
-  delayedPerSecond: 0,
-  delayed: 0,
-  delayedBy: null,
-};
 
 export const run = defineRun(async (session) => {
   const { flags, terminal } = session;
@@ -65,9 +57,7 @@ async function connect(session: Session): Promise<(readonly [url: string, etcd: 
 
 async function query(endpoint: string, etcd: Etcd): Promise<CallersReport | Failure> {
   try {
-    const report = await etcd.client.unary(reportCall, {});
-    const callers = report.callers.map((caller) => ({ ...OLDER_USAGE, ...caller }));
-    return { ...report, callers, warnings: report.warnings ?? [] };
+    return await etcd.client.unary(reportCall, {});
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
     const isOff = error.status === GrpcStatus.Unimplemented;

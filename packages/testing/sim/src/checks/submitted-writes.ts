@@ -7,7 +7,7 @@
 import { bytesToLatin1 } from "@kvorum/base";
 import { PendingRequests, type RequestOrigin } from "@kvorum/member";
 import { type Message, MessageType, type RawNode } from "@kvorum/raft";
-import type { Member } from "@kvorum/server/member";
+import type { GrpcMember } from "@kvorum/server/member";
 import { type CommittedEntry, EntryParser } from "@kvorum/store";
 import { isAbandoned } from "../cluster/calls.ts";
 import { followEntries } from "./applied-entries.ts";
@@ -47,7 +47,7 @@ export class SubmittedWrites {
     if (type === MessageType.MsgTimeoutNow) this.#transferredTerms.add(term);
   }
 
-  follow(member: Member, node: RawNode): void {
+  follow(member: GrpcMember, node: RawNode): void {
     const byId = new Map<number, Submission>();
     const seen = new WeakSet<Uint8Array>();
     const parser = new EntryParser();
@@ -115,7 +115,7 @@ export class SubmittedWrites {
  * or a shutdown.
  */
 function followClientWrites(
-  member: Member,
+  member: GrpcMember,
   report: (idLow: number, code: string) => void,
 ): ReadonlyMap<number, ClientWrite> {
   const writes = new Map<number, ClientWrite>();
@@ -137,7 +137,7 @@ function followClientWrites(
 }
 
 /** Works like `captureNode`: a redirect that selects nothing calls the patched method. */
-function capturePendingRequests({ replica }: Member): PendingRequests {
+function capturePendingRequests({ replica }: GrpcMember): PendingRequests {
   const { prototype } = PendingRequests;
   const original = prototype.withdrawSelected;
   const caught: PendingRequests[] = [];

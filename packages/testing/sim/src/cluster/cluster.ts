@@ -7,7 +7,7 @@
 import { SeededRandom } from "@kvorum/base";
 import {
   type Bootstrap,
-  type Member,
+  type GrpcMember,
   type MemberSettings,
   newBootstrap,
   OutdatedRelease,
@@ -113,7 +113,7 @@ export class SimulatedMember {
   }
 
   /** The running member, or null if it is down or has not opened its disk yet. */
-  get member(): Member | null {
+  get member(): GrpcMember | null {
     return this.life?.process.isAlive === true ? this.life.member : null;
   }
 

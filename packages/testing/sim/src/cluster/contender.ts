@@ -5,7 +5,7 @@
 
 import { bytesToLatin1, EMPTY_BYTES, latin1ToBytes, type SeededRandom } from "@kvorum/base";
 import { etcdserverpb as pb, v3electionpb, v3lockpb } from "@kvorum/proto";
-import type { Member } from "@kvorum/server/member";
+import type { GrpcMember } from "@kvorum/server/member";
 import type { Call, HistoryRecorder } from "@kvorum/testkit";
 import type { ClientConnection } from "./calls.ts";
 import type { SimulatedCluster, SimulatedMember } from "./cluster.ts";
@@ -65,7 +65,7 @@ export class Contender {
     );
   }
 
-  #acquire(connection: ClientConnection, member: Member, lease: bigint): void {
+  #acquire(connection: ClientConnection, member: GrpcMember, lease: bigint): void {
     const name = latin1ToBytes(LOCK_NAME);
     const key = latin1ToBytes(`${LOCK_NAME}/${lease.toString(16)}`);
     const { random, granted } = this.#options;

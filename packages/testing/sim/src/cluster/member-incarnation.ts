@@ -11,8 +11,8 @@ import {
   type Bootstrap,
   createServerMetrics,
   createServices,
+  GrpcMember,
   Logger,
-  Member,
   MemberRemoved,
   type MemberSettings,
   MetricsRegistry,
@@ -78,7 +78,7 @@ export class MemberIncarnation implements ServingIncarnation {
   readonly process: Process;
   readonly options: IncarnationOptions;
   /** Null until the member's disk is open. */
-  member: Member | null = null;
+  member: GrpcMember | null = null;
   node: RawNode | null = null;
   transport: SimulatedTransport | null = null;
   isPublished = false;
@@ -149,7 +149,7 @@ export class MemberIncarnation implements ServingIncarnation {
           wallMs: () => process.wallMs(),
         })
       : null;
-    const member = await Member.open(
+    const member = await GrpcMember.open(
       settings,
       { dataDir: "/data", walDir: null },
       {

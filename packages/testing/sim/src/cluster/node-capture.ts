@@ -4,9 +4,9 @@
  */
 
 import { RawNode } from "@kvorum/raft";
-import type { Member } from "@kvorum/server/member";
+import type { GrpcMember } from "@kvorum/server/member";
 
-export function captureNode(member: Member): RawNode {
+export function captureNode(member: GrpcMember): RawNode {
   const original = RawNode.prototype.status;
   const caught: { node: RawNode | null } = { node: null };
   RawNode.prototype.status = function status(this: RawNode) {

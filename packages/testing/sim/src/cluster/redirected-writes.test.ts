@@ -3,14 +3,14 @@ import { test } from "node:test";
 import type { Waiter } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
-import type { Member } from "@kvorum/server/member";
+import type { GrpcMember } from "@kvorum/server/member";
 import { type ApplyOutcome, RequestField } from "@kvorum/store";
 import { checkRedirectedWrites } from "./redirected-writes.ts";
 
 const REQUEST = Uint8Array.of(1, 2, 3);
 
 function checkedWrite() {
-  const member = { replica: { proposals: { propose: () => {} } } } as unknown as Member;
+  const member = { replica: { proposals: { propose: () => {} } } } as unknown as GrpcMember;
   const node = { propose: () => null } as unknown as RawNode;
   checkRedirectedWrites(member, node);
   const waiter: Waiter = { settled: () => {}, failed: () => {} };

@@ -5,12 +5,12 @@
 
 import { assert } from "@kvorum/base";
 import type { RawNode } from "@kvorum/raft";
-import type { Member } from "@kvorum/server/member";
+import type { GrpcMember } from "@kvorum/server/member";
 
 /** The errors after which Go's client or Kvorum's sends a write again. */
 const RETRIED_ERRORS = new Set(["Redirected", "ContextDeadlineExceeded", "NoLeader"]);
 
-export function checkRedirectedWrites({ replica: { proposals } }: Member, node: RawNode): void {
+export function checkRedirectedWrites({ replica: { proposals } }: GrpcMember, node: RawNode): void {
   /** The pending requests that have not appeared in an entry. */
   const unseen = new Set<Buffer>();
   const proposeEntries = node.propose.bind(node);

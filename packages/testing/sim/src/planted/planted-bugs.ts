@@ -9,7 +9,7 @@ import { bytesToLatin1 } from "@kvorum/base";
 import { PendingRequests } from "@kvorum/member";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { type Message, MessageType, RawNode } from "@kvorum/raft";
-import { Member } from "@kvorum/server/member";
+import { GrpcMember } from "@kvorum/server/member";
 import { type AppliedMarker, SyncProgress, systemCodeOf, Wal } from "@kvorum/storage";
 import { Store, WatchHub } from "@kvorum/store";
 import { ClientConnection, ServerStream } from "../cluster/calls.ts";
@@ -567,10 +567,10 @@ export const plantedBugs: readonly PlantedBug[] = [
     })),
     plant: () =>
       patch(
-        Member.prototype,
+        GrpcMember.prototype,
         "start",
         (original) =>
-          function start(this: Member) {
+          function start(this: GrpcMember) {
             const { lessor } = this.store;
             this.leases.renewNow = (id) => {
               const outcome = lessor.renew(id, this.nowMs);
@@ -589,10 +589,10 @@ export const plantedBugs: readonly PlantedBug[] = [
     shape: shaped({ kinds: ["partition", "crash"], profile: "plain" }),
     plant: () =>
       patch(
-        Member.prototype,
+        GrpcMember.prototype,
         "start",
         (original) =>
-          function start(this: Member) {
+          function start(this: GrpcMember) {
             const { proposals } = this.replica;
             const propose = proposals.propose.bind(proposals);
             proposals.propose = (field, request, waiter, ...rest) => {

@@ -92,13 +92,11 @@ test("credentials in a check's URL are sent as a header, and are not stored", ()
   assert.doesNotMatch(JSON.stringify(definition), /Basic|u:p/);
 });
 
-test("a file gets Consul's weights and check IDs, with a warning only if the IDs have changed", () => {
-  const file = (id: string) =>
-    `service { name = "job" weights { passing = 10 } check { ${id} ttl = "5m" } checks = [{ id = "a" ttl = "1m" }] }`;
-  const { warningWeight, checks } = load("a.hcl", file("")).services[0]!.definition;
+test("a file gets Consul's weights and check IDs", () => {
+  const file = `service { name = "job" weights { passing = 10 } check { ttl = "5m" } checks = [{ id = "a" ttl = "1m" }] }`;
+  const { warningWeight, checks } = load("a.hcl", file).services[0]!.definition;
   assert.deepEqual([warningWeight, checks.map(({ id }) => id)], [1, ["a", "service:job:2"]]);
-  assert.match(parseConsulFile("a.hcl", file("")).warnings.join(), /"checks" before "check"/);
-  assert.deepEqual(parseConsulFile("a.hcl", file('id = "b"')).warnings, []);
+  assert.deepEqual(parseConsulFile("a.hcl", file).warnings, []);
 });
 
 test("an address may have a port, which applies unless the service has its own", () => {

@@ -2,7 +2,7 @@
 
 import { Fields, invalid, isObject } from "@kvorum/catalog";
 import { isUnset } from "../../consul/model/body-fields.ts";
-import { apiCheck, apiService, hasCheckId } from "./consul-values.ts";
+import { apiCheck, apiService } from "./consul-values.ts";
 import { parseHcl } from "./hcl.ts";
 import type { AddressSettings } from "./host-address.ts";
 import type { Log } from "./retry.ts";
@@ -101,14 +101,6 @@ function readService(body: unknown, warn: Log): unknown {
     const setting = isObject(value) ? `${name}.${Object.keys(value)[0]}` : name;
     throw invalid(
       `the service ${JSON.stringify(service["name"] ?? "")} sets ${setting}, but Kvorum has no service mesh; remove "${name}"`,
-    );
-  }
-  const lists = Object.entries(body).filter(
-    ([name, value]) => /^checks?$/i.test(name) && !isUnset(value),
-  );
-  if (lists.length > 1 && !block.checks.every(hasCheckId)) {
-    warn(
-      `the service ${JSON.stringify(service["name"] ?? "")} numbers "checks" before "check", as Consul does; Kvorum 0.4.0 generated these check IDs in the opposite order, so give each check an id`,
     );
   }
   // As in Consul, a nested check belongs to its service, whichever one it names.

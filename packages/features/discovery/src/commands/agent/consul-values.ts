@@ -124,8 +124,3 @@ function dropUnusedFields(check: Block, warn: Log): void {
     Object.fromEntries(Object.entries(header).filter(([name]) => !reserved.includes(name))),
   );
 }
-
-export function hasCheckId(body: unknown): boolean {
-  const check = new Block(isObject(body) ? body : {});
-  return check.text("id") + check.text("checkid") !== "";
-}

@@ -1,7 +1,7 @@
 /**
  * Records that a host leaves, so that the end of its lease is not a failure. The agent may write only
  * its node's key, so that key is the marker. It moves to a lease that outlives the agent, and the
- * members delete it with their copies. Members of release 0.5.0 delete only the copies.
+ * members delete it with their copies.
  */
 
 import { referencedTimers } from "@kvorum/base/system";

@@ -1,6 +1,6 @@
 /**
  * The query with which an agent checks a member: `health.kvorum. CH TXT`. The response is NOERROR,
- * or SERVFAIL if the member is isolated. Releases before 0.4.0 respond with REFUSED.
+ * or SERVFAIL if the member is isolated.
  */
 
 import { encode } from "dns-packet";
