@@ -109,7 +109,6 @@ export {
   type BuiltRelease,
   buildRelease,
   LAST_RELEASE,
-  RELEASES,
   type Release,
   skipWithoutRelease,
 } from "./process/releases.ts";

@@ -28,11 +28,7 @@ export async function compareChartUpgrades(comparison: Comparison): Promise<Find
     ["helm", "helm"],
   ] as const) {
     const name = `${installer}-to-${upgrader}`;
-    // Server-side apply rejects the duplicate variables of that chart.
-    const hasDuplicates =
-      installer === "helm" && /^0\.[1-4]\./.test(comparison.baseline.server.label);
-    const flags = hasDuplicates ? ["--server-side=false"] : [];
-    server.helm(installer, values, "install", name, released, "--no-hooks", ...flags);
+    server.helm(installer, values, "install", name, released, "--no-hooks");
     const before = await liveSettings(server, name);
     server.helm(upgrader, values, "upgrade", name, current, "--no-hooks");
     const after = await liveSettings(server, name);

@@ -32,18 +32,15 @@ export async function findBreaks(
   part: keyof typeof PARTS,
   comparison: Comparison,
 ): Promise<string[]> {
-  const { label: version } = comparison.baseline.server;
   const breaks = new Map<string, string>();
-  const corrected = new Set<string>();
+  const reasons = new Set<string>();
   for (const { text, details = "" } of await PARTS[part](comparison)) {
     const description = `${text}\n${details}`;
-    const expected = EXPECTED_DIFFERENCES.find(
-      ({ releases, finding }) => releases.includes(version) && finding.test(description),
-    );
-    if (expected !== undefined) corrected.add(expected.wrongResult);
+    const expected = EXPECTED_DIFFERENCES.find(({ finding }) => finding.test(description));
+    if (expected !== undefined) reasons.add(expected.reason);
     else
       breaks.set(text, description.slice(0, MAX_DETAILS_LENGTH).trim().replaceAll("\n", "\n    "));
   }
-  for (const wrongResult of corrected) comparison.log(`corrected: ${wrongResult}`);
+  for (const reason of reasons) comparison.log(`expected: ${reason}`);
   return [...breaks.values()];
 }

@@ -62,8 +62,7 @@ export function buildOverlay({ baseline, candidate }: Comparison, root: string):
     `export { decide, runKvorum, startTestMember, startWithApi } from ${current(features)};`,
   );
   const terminal = "@kvorum/command-kit/testing";
-  const releasedTerminal = baseline.server.label === "0.3.0" ? "@kvorum/etcdctl/testing" : terminal;
-  override(releasedTerminal, `export { ScriptedTerminal } from ${current(terminal)};`);
+  override(terminal, `export { ScriptedTerminal } from ${current(terminal)};`);
   // A member recognizes the error of this function by its class.
   override("@kvorum/base", `export { assertFeature } from ${current("@kvorum/base")};`);
   // Such a test would pass without examining the candidate.

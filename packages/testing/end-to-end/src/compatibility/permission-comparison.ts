@@ -3,7 +3,6 @@
  * who is denied. A role that gains a route is a finding, like a role that loses one.
  */
 
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -32,10 +31,6 @@ const USERS = ["nothing", "discoverer", "reader", "agent", "writer", "everything
 export async function comparePermissions(comparison: Comparison): Promise<Finding[]> {
   const { baseline, candidate, log } = comparison;
   const routes = await releasedRoutes(baseline);
-  if (routes === null) {
-    comparison.skip(`${baseline.server.label} does not list its routes`);
-    return [];
-  }
   const [before, after] = await Promise.all([
     accessOf(baseline, baseline, routes),
     accessOf(candidate, baseline, routes),
@@ -48,9 +43,8 @@ export async function comparePermissions(comparison: Comparison): Promise<Findin
 }
 
 /** Reads the route tables with the release's own permission test, which knows its internals. */
-async function releasedRoutes({ root }: BuiltRelease): Promise<TestedRoute[] | null> {
+async function releasedRoutes({ root }: BuiltRelease): Promise<TestedRoute[]> {
   const folder = join(root, "packages/testing/end-to-end/dist/access/testing");
-  if (!existsSync(folder)) return null;
   const load = (file: string) => import(pathToFileURL(join(folder, file)).href);
   const released: { startSite: typeof startSite; routesOf: typeof routesOf } = {
     ...(await load("site.js")),

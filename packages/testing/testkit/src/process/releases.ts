@@ -17,24 +17,6 @@ export interface Release {
 
 export const LAST_RELEASE: Release = { version: "0.13.0", commit: "b4620df7" };
 
-/** Oldest first. After a release, move the value of LAST_RELEASE here and replace it. */
-export const RELEASES: readonly Release[] = [
-  { version: "0.1.0", commit: "7386970" },
-  { version: "0.1.0", commit: "a958f02" },
-  { version: "0.2.0", commit: "04aacf3d" },
-  { version: "0.3.0", commit: "a68358db" },
-  { version: "0.4.0", commit: "94891d6d" },
-  { version: "0.5.0", commit: "0f3d2c29" },
-  { version: "0.6.0", commit: "5c16159e" },
-  { version: "0.7.0", commit: "cc88e13e" },
-  { version: "0.8.0", commit: "f9cac31b" },
-  { version: "0.9.0", commit: "65279bb6" },
-  { version: "0.10.0", commit: "502e84fb" },
-  { version: "0.11.0", commit: "af930780" },
-  { version: "0.12.0", commit: "d7d70f38" },
-  LAST_RELEASE,
-];
-
 export interface BuiltRelease {
   /** The checkout, with its dependencies and bundles. It is shared, so do not modify it. */
   readonly root: string;
