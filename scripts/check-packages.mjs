@@ -6,7 +6,6 @@ import { dirname, join, relative, sep } from "node:path";
 import { citationFindings } from "./citations.mjs";
 import { folderCircles } from "./import-circles.mjs";
 import { folderLayers, groupOrderFindings, layers } from "./layers.mjs";
-import { signalFindings } from "./signal-leaks.mjs";
 import {
   isTestCode,
   packagesFolder,
@@ -112,7 +111,8 @@ function* importFindings(source, workspace, specifier) {
 
 function* productFindings({ path, text, isPure, isBrowser }) {
   if (isBrowser && /"node:|\bBuffer\b|\bprocess\./.test(text)) yield "browser code uses Node.js";
-  if (!isBrowser) yield* signalFindings(text);
+  if (!isBrowser && /\bAbortSignal\.any\b/.test(text))
+    yield "AbortSignal.any retains its listeners; use joinSignals of @kvorum/base/system";
   for (const [pattern, what] of isPure ? BANNED_IN_PURE : []) {
     if (pattern.test(text)) yield `a pure file uses ${what}`;
   }

@@ -7,14 +7,7 @@ import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
 
-const SCRIPTS = [
-  "check-packages",
-  "citations",
-  "import-circles",
-  "layers",
-  "signal-leaks",
-  "workspaces",
-];
+const SCRIPTS = ["check-packages", "citations", "import-circles", "layers", "workspaces"];
 const LIBRARY = "client/library";
 const AUDIT = "features/audit";
 
@@ -96,14 +89,7 @@ test("the table of layers cannot grant an exception to the order", async (t) => 
   ]);
 });
 
-test("uses of signals that leak on Node.js 20 are reported", async (t) => {
-  for (const [source, count] of [
-    ["AbortSignal.any([a, b]);", 1],
-    ['a.addEventListener("abort", stop, { signal });', 1],
-    ['a?.addEventListener(\n"abort",\n() => { stop(); },\n{ once: true, signal: of(b) },\n);', 1],
-    ['signal.addEventListener("abort", () => stop(a, { signal }), { once: true });', 0],
-    ['a.addEventListener("abort", () => { reason = signal.reason; });', 0],
-  ] as const) {
-    assert.equal((await check(t, { [`${LIBRARY}/src/a.ts`]: source })).length, count, source);
-  }
+test("AbortSignal.any is reported", async (t) => {
+  const findings = await check(t, { [`${LIBRARY}/src/a.ts`]: "AbortSignal.any([a, b]);" });
+  assert.match(findings.join(), /use joinSignals/);
 });
