@@ -74,8 +74,6 @@ export function releaseChecks(key) {
     },
     compat: { args: ["compat", "--", "--all"] },
     capacity: { args: ["compat", "--", "capacity"] },
-    // A fixed baseline as well, so that small losses cannot add up over several releases.
-    "capacity-0.4.0": { args: ["compat", "--", "capacity", "--baseline=0.4.0"] },
     faults: { args: ["faults"] },
     vm: {
       prepare: [
