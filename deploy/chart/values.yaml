@@ -111,8 +111,8 @@ recover:
 # Writes the audit log to the containers' stdout. See docs/operate/audit.md.
 audit:
   enabled: false
-  # drop or strict.
-  mode: drop
+  # strict or drop.
+  mode: strict
   # The contents of the policy file. Members reload it without a restart.
   policy: {}
 

@@ -50,9 +50,20 @@ export class Auditor {
     access.digest = createHmac("sha256", hmacKey).update(value).digest("hex");
   }
 
-  /** Logs a finished request if the policy selects it. Denials are always logged. */
-  log(event: AuditEvent): void {
-    if (!event.isDenied && !this.policy.selects(event)) return;
+  /**
+   * Returns the promise for which the response to a logged request waits in strict mode, so that a
+   * crash cannot lose the record of an acknowledged change. Reads do not wait, because their
+   * responses would use too much memory.
+   */
+  responseHold({ verb, isDenied }: AuditEvent): Promise<void> | null {
+    const { strictBytes, writer } = this.#options;
+    const isChange = verb !== "read" && verb !== "watch" && !isDenied;
+    return strictBytes !== null && isChange ? writer.written() : null;
+  }
+
+  /** Logs a finished request, and returns true, if the policy selects it or it was denied. */
+  log(event: AuditEvent): boolean {
+    if (!event.isDenied && !this.policy.selects(event)) return false;
     // A digest may have been computed before the user was known.
     if (this.policy.hasDigests) {
       forEachAccess(event, (access) => {
@@ -60,5 +71,6 @@ export class Auditor {
       });
     }
     if (this.#options.writer.append(event)) this.#options.onRecord();
+    return true;
   }
 }

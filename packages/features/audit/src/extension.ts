@@ -6,8 +6,11 @@ export const audit: Extension<Flags> = {
   flags,
   validate(settings) {
     if (settings.flags["audit-log-path"] === "") {
-      const orphan = (Object.keys(flags) as (keyof Flags)[]).find(
-        (name) => settings.flags[name] !== flags[name].initial,
+      // An explicit `strict` promises a protection, and `drop` does not.
+      const orphan = (Object.keys(flags) as (keyof Flags)[]).find((name) =>
+        name === "audit-mode"
+          ? settings.isSet(name) && settings.flags[name] !== "drop"
+          : settings.flags[name] !== flags[name].initial,
       );
       return orphan === undefined ? null : `--${orphan} requires --audit-log-path`;
     }

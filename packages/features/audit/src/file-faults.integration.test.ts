@@ -33,10 +33,21 @@ test("the log continues at its path after another program has renamed or removed
   }
 });
 
-test("strict mode rejects requests while the log's directory is missing, and loses no record", async (t) => {
-  const { etcd, logPath, output, url } = await startAuditedMember(t, {
-    flags: ["--audit-mode=strict"],
-  });
+test("a change is in the log before its response arrives", async (t) => {
+  const { etcd, logPath, url } = await startAuditedMember(t);
+  const put = (path: string) => fetch(url + path, { method: "PUT", body: "" });
+  for (const [key, write] of [
+    ["grpc", () => etcd.put("grpc", "")],
+    ["plain", () => put("/api/v1/keys/plain")],
+    ["/v2", () => put("/v2/keys/v2")],
+  ] as const) {
+    await write();
+    assert.ok(contains(logPath, key), key);
+  }
+});
+
+test("by default, requests are rejected while the log's directory is missing, and no record is lost", async (t) => {
+  const { etcd, logPath, output, url } = await startAuditedMember(t);
   fs.rmSync(dirname(logPath), { recursive: true });
   await etcd.put("accepted", "");
   await until(() => output.join("").includes("failed to write the audit log"));

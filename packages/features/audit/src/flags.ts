@@ -7,7 +7,7 @@ export const flags = {
   "audit-log-path": flag(GROUP, "text", "", "Write an audit log to this file, or to stdout for '-'."),
   "audit-log-rotation-config-json": flag(GROUP, "text", '{"maxsize": 100, "maxbackups": 10}', "Rotation of the audit log, in the format of --log-rotation-config-json."),
   "audit-policy-file": flag(GROUP, "text", "", "YAML rules that select the requests to log. The file is reloaded when it changes."),
-  "audit-mode": flag(GROUP, "text", "drop", "What to do while the log cannot be written: 'drop' records, or reject audited requests ('strict')."),
+  "audit-mode": flag(GROUP, "text", "strict", "'strict' logs a change before responding, and rejects audited requests while the log cannot be written. 'drop' never waits or rejects, and can lose records."),
   "audit-hmac-key-file": flag(GROUP, "text", "", "File with the key for the policy level 'digest'."),
   "audit-applied": flag(GROUP, "boolean", false, "Also log each applied write, including those that other members served."),
 };

@@ -10,8 +10,10 @@ export const BUFFER_BYTES = 16 * 1024 * 1024;
  * multiple of BUFFER_BYTES.
  */
 export const STRICT_BUFFER_FACTOR = 2;
-/** How long records are buffered before they are written. A crash loses the buffered records. */
+/** How long records are buffered if no response waits for them. */
 export const FLUSH_INTERVAL_MS = 100;
+/** How long a response waits for its record. After that, none waits until the destination has recovered. */
+export const MAX_RESPONSE_HOLD_MS = 1000;
 /** How often the policy file is checked for changes. */
 export const POLICY_POLL_MS = 1000;
 

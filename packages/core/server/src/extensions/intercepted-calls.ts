@@ -153,6 +153,8 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
   protected readonly call: Call;
   protected responseBytes = 0;
   protected canceled: ((reason: CancelReason) => void) | null = null;
+  /** Whether an observer delays the response. For the handler, the call is already closed. */
+  protected isHeld = false;
 
   constructor(call: Call, interception: Interception) {
     this.call = call;
@@ -169,7 +171,7 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
     return this.call.peer;
   }
   get isOpen(): boolean {
-    return this.call.isOpen;
+    return this.call.isOpen && !this.isHeld;
   }
 
   metadata(name: string): string | undefined {
@@ -187,6 +189,7 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
   onCancel(callback: (reason: CancelReason) => void): void {
     this.canceled = callback;
     this.call.onCancel((reason) => {
+      if (this.isHeld) return;
       const status = reason === "deadline" ? GrpcStatus.DeadlineExceeded : GrpcStatus.Canceled;
       this.report(status);
       callback(reason);
@@ -219,6 +222,7 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
   }
 
   fail(status: number, message: string, detail?: string): void {
+    if (this.isHeld) return;
     this.finish(status, message);
     this.call.fail(status, message, detail);
   }
@@ -243,15 +247,26 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
 
 class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryCall {
   respond(message: Uint8Array): void {
-    this.sent(message);
-    this.finish(GrpcStatus.OK);
-    this.call.respond(message);
+    const hold = this.#reportResponse(message);
+    if (hold === null) this.call.respond(message);
+    else this.#respondAfter(hold, EMPTY_BYTES, new Uint8Array(message));
   }
 
   respondJoined(head: Uint8Array, body: Uint8Array): void {
+    const hold = this.#reportResponse(head, body);
+    if (hold === null) this.call.respondJoined(head, body);
+    else this.#respondAfter(hold, new Uint8Array(head), body);
+  }
+
+  #reportResponse(head: Uint8Array, body?: Uint8Array): Promise<unknown> | null {
     this.sent(head, body);
     this.finish(GrpcStatus.OK);
-    this.call.respondJoined(head, body);
+    return this.interception.responseHold();
+  }
+
+  #respondAfter(hold: Promise<unknown>, head: Uint8Array, body: Uint8Array): void {
+    this.isHeld = true;
+    void hold.then(() => this.call.respondJoined(head, body));
   }
 
   claimResponseLimit(): number {

@@ -107,7 +107,10 @@ function observe(
       httpStatus = status;
       responseBytes += body.length;
       finish(GrpcStatus.OK);
-      exchange.respond(status, body, options);
+      const hold = interception.responseHold();
+      if (hold === null) return exchange.respond(status, body, options);
+      const kept = typeof body === "string" ? body : new Uint8Array(body);
+      void hold.then(() => exchange.respond(status, kept, options));
     },
     begin(status) {
       httpStatus = status;

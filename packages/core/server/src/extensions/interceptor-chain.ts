@@ -80,6 +80,10 @@ const watchersEnded: Event<number, null> = (observer, count) => observer.watcher
 const history: Event<number, { isAdmitted: boolean }> = (observer, sizeBytes, result) => {
   result.isAdmitted &&= observer.admitsHistory?.(sizeBytes) ?? true;
 };
+const hold: Event<{ held: Promise<unknown> | null }, null> = (observer, result) => {
+  const own = observer.responseHold?.() ?? null;
+  if (own !== null) result.held = result.held === null ? own : Promise.all([result.held, own]);
+};
 const finished: Event<RequestOutcome, null> = (observer, outcome) => observer.finished?.(outcome);
 
 /**
@@ -161,6 +165,13 @@ export class Interception {
     if (this.isFinished) return;
     this.isFinished = true;
     this.#notify(finished, outcome, null);
+  }
+
+  /** Returns the promise for which the response must wait, if any. */
+  responseHold(): Promise<unknown> | null {
+    const result = { held: null };
+    this.#notify(hold, result, null);
+    return result.held;
   }
 
   #notify<A, B>(event: Event<A, B>, a: A, b: B): void {

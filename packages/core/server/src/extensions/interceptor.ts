@@ -97,6 +97,11 @@ export interface RequestObserver {
   responseStarted?(httpStatus: number): void;
   /** Called at most once. A request that is canceled before it has any effect may never finish. */
   finished?(outcome: RequestOutcome): void;
+  /**
+   * Called after `finished`, before a response is sent that is not streamed. The response waits for
+   * the returned promise, which must resolve soon.
+   */
+  responseHold?(): Promise<void> | null;
 }
 
 export interface SettledProposal {

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as settle } from "node:timers/promises";
 import { Auditor } from "../auditor.ts";
 import { AuditEvent } from "../event.ts";
+import { MAX_RESPONSE_HOLD_MS } from "../limits.ts";
 import { LogWriter } from "./log-writer.ts";
 
 /** A disk that takes at most 50 bytes per write, until `freeBytes` are used up. */
@@ -11,10 +13,17 @@ function setUp(maxBytes: number) {
     freeBytes: Number.POSITIVE_INFINITY,
     failures: [] as unknown[],
     drops: 0,
+    stall: null as Promise<void> | null,
+  };
+  const holdTimers = new Set<() => void>();
+  const after = (delayMs: number, callback: () => void) => {
+    if (delayMs === MAX_RESPONSE_HOLD_MS) holdTimers.add(callback);
+    return { cancel: () => void holdTimers.delete(callback) };
   };
   const writer = new LogWriter({
     destination: {
       async append(bytes, startsLine) {
+        await disk.stall;
         assert.equal(startsLine, disk.text === "" || disk.text.endsWith("\n"));
         const length = Math.min(50, bytes.length, disk.freeBytes);
         if (length === 0) throw new Error("full");
@@ -25,7 +34,7 @@ function setUp(maxBytes: number) {
       close() {},
     },
     clock: { wallMs: () => 0, monotonicMs: () => 0 },
-    timers: { after: () => ({ cancel() {} }), soon: () => ({ cancel() {} }) },
+    timers: { after, soon: () => ({ cancel() {} }) },
     memberName: "m",
     maxBytes,
     onFailure: (error) => disk.failures.push(error && String(error)),
@@ -36,7 +45,7 @@ function setUp(maxBytes: number) {
       .trimEnd()
       .split("\n")
       .map((line) => JSON.parse(line));
-  return { disk, writer, records };
+  return { disk, writer, records, holdTimers };
 }
 
 test("after a full disk, the log continues mid-record and reports the dropped records", async () => {
@@ -76,4 +85,50 @@ test("strict mode rejects while the buffer is full, and recovers", async () => {
   assert.deepEqual([auditor.rejects(write), auditor.rejects(read)], [true, false]);
   await writer.flush();
   assert.equal(auditor.rejects(write), false);
+});
+
+test("a response waits for its own record, and not only for the write in progress", async () => {
+  const { writer, records, holdTimers } = setUp(1000);
+  writer.append(',"i":0');
+  void writer.flush();
+  for (const i of [1, 2]) {
+    writer.append(`,"i":${i}`);
+    await writer.written();
+    assert.equal(records().at(-1).i, i);
+  }
+  assert.equal(holdTimers.size, 0);
+});
+
+test("responses do not wait for a destination that has stalled or failed", async () => {
+  const { disk, writer, holdTimers } = setUp(1000);
+  const { promise, resolve } = Promise.withResolvers<void>();
+  disk.stall = promise;
+  writer.append(',"i":0');
+  const hold = writer.written();
+  for (const expire of holdTimers) expire();
+  await hold;
+  assert.equal(writer.written(), null);
+  resolve();
+  await settle();
+
+  disk.freeBytes = 0;
+  writer.append(',"i":1');
+  await writer.written();
+  assert.deepEqual([writer.isFailing, writer.written()], [true, null]);
+});
+
+test("only a change waits for its record, and only in strict mode", () => {
+  const waits = (strictBytes: number | null, event: AuditEvent) => {
+    const options = { hmacKey: null, strictBytes, onRecord() {}, onReject() {} };
+    return new Auditor({ writer: setUp(1000).writer, ...options }).responseHold(event) !== null;
+  };
+  const events = (["write", "read", "watch"] as const).map(
+    (verb) => new AuditEvent("v2", "", verb),
+  );
+  events.push(Object.assign(new AuditEvent("v2", "", "write"), { isDenied: true }));
+  assert.deepEqual(
+    events.map((event) => waits(100, event)),
+    [true, false, false, false],
+  );
+  assert.equal(waits(null, events[0]!), false);
 });

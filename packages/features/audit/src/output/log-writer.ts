@@ -5,7 +5,7 @@
 
 import { type Clock, EMPTY_BYTES, type TimerHandle, type Timers, utf8ToBytes } from "@kvorum/base";
 import type { AuditEvent } from "../event.ts";
-import { FLUSH_INTERVAL_MS } from "../limits.ts";
+import { FLUSH_INTERVAL_MS, MAX_RESPONSE_HOLD_MS } from "../limits.ts";
 import type { Destination } from "./destination.ts";
 import { formatEvent } from "./format.ts";
 import { RecordBuffer } from "./record-buffer.ts";
@@ -46,6 +46,9 @@ export class LogWriter {
   #stamp = EMPTY_BYTES;
   #timer: TimerHandle | null = null;
   #flushing: Promise<void> | null = null;
+  /** The result of `written` for the records that no flush includes yet. */
+  #nextBatch: Promise<void> | null = null;
+  #isStalled = false;
   #isClosed = false;
 
   constructor(options: LogWriterOptions) {
@@ -79,6 +82,16 @@ export class LogWriter {
   }
 
   /**
+   * Resolves when the records so far are written, or their write has failed or stalled. Returns null
+   * while the destination is known to be failing or stalled.
+   */
+  written(): Promise<void> | null {
+    if (this.isFailing || this.#isStalled) return null;
+    this.#nextBatch ??= new Promise((resolve) => void this.#writeBatch(resolve));
+    return this.#nextBatch;
+  }
+
+  /**
    * Makes a final attempt to write the pending records. Any records that are still pending
    * afterwards are lost.
    */
@@ -88,6 +101,21 @@ export class LogWriter {
     this.#isClosed = true;
     this.#timer?.cancel();
     this.#options.destination.close();
+  }
+
+  async #writeBatch(release: () => void): Promise<void> {
+    const timer = this.#options.timers.after(MAX_RESPONSE_HOLD_MS, () => {
+      this.#isStalled = true;
+      release();
+    });
+    // A flush that is in progress lacks the newest records.
+    do await this.#flushing;
+    while (this.#flushing !== null);
+    this.#nextBatch = null;
+    await this.flush();
+    timer.cancel();
+    this.#isStalled = false;
+    release();
   }
 
   #reportGap(): void {

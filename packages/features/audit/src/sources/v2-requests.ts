@@ -42,10 +42,11 @@ export function observeV2(
   const needsValue = setsValue && auditor.wantsDigest(event, event);
   const keepsBody = needsValue && FORM_TYPE.test(request.header("content-type") ?? "");
   let body = "";
+  let isFinished = false;
   let isLogged = false;
   const log = (httpStatus: number, isCanceled: boolean): void => {
-    if (isLogged) return;
-    isLogged = true;
+    if (isFinished) return;
+    isFinished = true;
     event.principal = request.principal();
     event.httpStatus = httpStatus;
     event.status = isCanceled ? GrpcStatus.Canceled : statusOfHttp(httpStatus);
@@ -56,19 +57,20 @@ export function observeV2(
     const value = needsValue ? formOf([body, query])?.get("value") : undefined;
     if (value !== undefined) auditor.digest(event, event, latin1ToBytes(value));
     event.durationMs = clock.monotonicMs() - startedMs;
-    auditor.log(event);
+    isLogged = auditor.log(event);
   };
   return {
     received(chunk) {
       if (event.verb === "write") event.bytes += chunk.length;
       // The server enforces its own body size limit, which bounds this buffer.
-      if (keepsBody && !isLogged) body += bytesToLatin1(chunk);
+      if (keepsBody && !isFinished) body += bytesToLatin1(chunk);
     },
     responseStarted: (httpStatus) => log(httpStatus, false),
     finished({ status, httpStatus = 0, v2Index = 0 }) {
       if (v2Index > 0) event.params = { ...event.params, v2_index: v2Index };
       log(httpStatus, status !== GrpcStatus.OK);
     },
+    responseHold: () => (isLogged ? auditor.responseHold(event) : null),
   };
 }
 

@@ -75,6 +75,7 @@ class CallObserver implements RequestObserver {
   #isSelected = false;
   #isRejected = false;
   #isApplied = false;
+  #isLogged = false;
 
   constructor(auditor: Auditor, clock: Clock, request: InterceptedRequest, route: Route) {
     this.#auditor = auditor;
@@ -127,7 +128,11 @@ class CallObserver implements RequestObserver {
     }
     if (event.verb === "read" || event.method === "Snapshot") event.bytes = responseBytes;
     event.durationMs = this.#clock.monotonicMs() - this.#startedMs;
-    this.#auditor.log(event);
+    this.#isLogged = this.#auditor.log(event);
+  }
+
+  responseHold(): Promise<void> | null {
+    return this.#isLogged ? this.#auditor.responseHold(this.#event) : null;
   }
 }
 

@@ -8,7 +8,7 @@ test("doctor reports different settings, but not paths or explicit defaults", as
   using directory = TemporaryDirectory.create({ name: "settings" });
   await withCluster({ programs: [kvorumServer()!, kvorumServer()!] }, async ({ members }) => {
     const extra = [
-      ["--audit-mode=drop", "--bcrypt-cost=5", `--backup-url=file://${directory.path}/backups`],
+      ["--audit-mode=strict", "--bcrypt-cost=5", `--backup-url=file://${directory.path}/backups`],
       ["--auth-token-ttl=300", "--bcrypt-cost=6"],
     ];
     await Promise.all(members.map((member) => member.kill()));
