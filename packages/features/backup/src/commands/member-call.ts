@@ -2,8 +2,12 @@
 
 import { GrpcStatus } from "@kvorum/base";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
-import type { Session } from "@kvorum/feature-kit/command";
+import { adminMethod, type Session } from "@kvorum/feature-kit/command";
 import { type CallOptions, ClientError, type Method } from "@kvorum/transport";
+import { ADMIN_CALLS, type ClusterBackupStatus } from "../writer/status.ts";
+
+export const clusterStatus = (session: Session): Promise<ClusterBackupStatus> =>
+  callMember(session, adminMethod<ClusterBackupStatus>(ADMIN_CALLS.status, "read"));
 
 /** Tries the endpoints in order, because backups may be disabled on some members. */
 export async function callMember<Response>(

@@ -1,13 +1,8 @@
 import { formatSize } from "@kvorum/base";
 import { ExitCode } from "@kvorum/command-kit";
-import { adminMethod, defineRun } from "@kvorum/feature-kit/command";
-import {
-  ADMIN_CALLS,
-  type ClusterBackupStatus,
-  type MemberBackupStatus,
-  stateOf,
-} from "../writer/status.ts";
-import { callMember } from "./member-call.ts";
+import { defineRun } from "@kvorum/feature-kit/command";
+import { type MemberBackupStatus, stateOf } from "../writer/status.ts";
+import { clusterStatus } from "./member-call.ts";
 
 const ACTIVITIES = {
   full: "taking a full snapshot",
@@ -16,10 +11,7 @@ const ACTIVITIES = {
 };
 
 export const run = defineRun(async (session) => {
-  const status = await callMember(
-    session,
-    adminMethod<ClusterBackupStatus>(ADMIN_CALLS.status, "read"),
-  );
+  const status = await clusterStatus(session);
   const rows = status.members.map(({ id, name, reachable, backup }) => {
     if (backup === null) return [name, id, reachable ? "no backups" : "unreachable", "", "", ""];
     return [

@@ -49,6 +49,7 @@ async function archiveKey(t: TestContext, ...flags: string[]) {
     "--backup-verify-interval=0",
     ...flags,
   ]);
+  await waitForRevision(site.via, 1);
   await site.etcd.put("key", "original");
   const { archived } = await waitForRevision(site.via, 2);
   await site.etcd.delete("key");
@@ -58,25 +59,37 @@ async function archiveKey(t: TestContext, ...flags: string[]) {
 const FALLBACK = /Warning: cannot replay the archive: .*\nUsing the cluster's history/;
 
 test("--time reads the archive, although a rebuilt cluster has the same ID and revision", async (t) => {
-  const { member, etcd, undelete } = await archiveKey(t);
+  const { member, etcd, path, undelete, via } = await archiveKey(t);
   await member.stop();
   fs.rmSync(join(member.dataDirectory, "member"), { recursive: true });
   member.flags = [];
   await member.start();
   await etcd.put("key", "rebuilt");
   await etcd.delete("key");
+  const failsToReplay = async () => {
+    const { exit, stderr } = await backup(...undelete, `--work-dir=${path}/absent`, "--apply");
+    assert.match(stderr, /may have another history.*--revision 2 /);
+    assert.deepEqual([exit === 0, await etcd.get("key")], [false, null]);
+  };
+  await failsToReplay();
+  await member.stop();
+  member.flags = [`--backup-url=${path}-new`, "--backup-segment-interval=100ms"];
+  await member.start();
+  await waitForRevision(via, 3);
+  await failsToReplay();
   await backupJson(...undelete, "--apply");
   assert.equal(await etcd.get("key"), "original");
 });
 
 test("--time falls back to the cluster's history if the replay fails", async (t) => {
-  const { member, etcd, path, undelete } = await archiveKey(t);
-  await member.stop();
-  member.flags = [];
-  await member.start();
-  assert.match((await backup(...undelete, `--work-dir=${path}/absent`)).stderr, FALLBACK);
-  for (const name of fs.readdirSync(path, { recursive: true, encoding: "utf8" }))
-    if (name.endsWith(".db.gz")) fs.writeFileSync(join(path, name), "x", { flag: "r+" });
+  const { etcd, path, undelete: fromOriginal, via } = await archiveKey(t);
+  assert.match((await backup(...fromOriginal, `--work-dir=${path}/absent`)).stderr, FALLBACK);
+  await waitForRevision(via, 3);
+  const copy = `${path}-copy`;
+  fs.cpSync(path, copy, { recursive: true, filter: (name) => !name.endsWith(".tmp") });
+  for (const name of fs.readdirSync(copy, { recursive: true, encoding: "utf8" }))
+    if (name.endsWith(".db.gz")) fs.writeFileSync(join(copy, name), "x", { flag: "r+" });
+  const undelete = [...fromOriginal, `--from=${copy}`];
   const { stdout, stderr } = await backup(...undelete);
   assert.match(stderr, FALLBACK);
   assert.match(stdout, /revision 2 of the cluster's history.*1 to create/s);

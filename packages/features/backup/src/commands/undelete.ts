@@ -1,9 +1,7 @@
 import {
   type Chain,
-  compareAge,
   describePoint,
   hasArchive,
-  type RestorePoint,
   selectPoint,
   type Target,
   withArchive,
@@ -16,6 +14,7 @@ import { wrapExpectedError } from "@kvorum/offline";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import type { Store } from "@kvorum/store";
 import { type Client, ClientError, kv } from "@kvorum/transport";
+import { clusterStatus } from "./member-call.ts";
 import { snapshotPath, withSnapshotSource } from "./restore/snapshot-source.ts";
 import { readTarget } from "./target.ts";
 import { type Past, Undelete } from "./undelete-plan.ts";
@@ -90,7 +89,7 @@ async function withPast(
     }
   }
   return withArchive(session, async (archive) => {
-    const { chains, point } = await selectPoint(session, archive, target);
+    const { point } = await selectPoint(session, archive, target);
     const { clusterId } = point.chain.fulls[0];
     if (startedOnCluster !== undefined && startedOnCluster !== clusterId) {
       const message = `chain ${point.chain.name} is from another cluster; to use it anyway, pass --from`;
@@ -105,15 +104,17 @@ async function withPast(
         return body(storedPast(state.store, description));
       });
     } catch (error) {
-      // A rebuilt cluster repeats the ID and the revisions, so its history is only a last resort.
-      const mayUseLive = target.kind === "time" && isNewestChain(point, chains);
-      if (isReplayed || session.signal.aborted || !mayUseLive) throw error;
+      if (isReplayed || session.signal.aborted || target.kind !== "time") throw error;
       const live = await livePast(client, point.revision!, prefix);
       if (live?.clusterId !== clusterId) throw error;
+      if (!(await continuesChain(session, point.chain))) {
+        session.note(
+          `No member is known to write chain ${point.chain.name}, so the cluster may have another history. If it has not been rebuilt since that time, pass --revision ${live.revision} instead of --time, without --from or --chain.`,
+        );
+        throw error;
+      }
       session.note(`Warning: cannot replay the archive: ${messageOf(error)}`);
-      session.note(
-        "Using the cluster's history instead. If the cluster was rebuilt since that time, its history has other values.",
-      );
+      session.note("Using the cluster's history instead.");
       const exitCode = await tryLive({ ...live, description: live.description + time }, false);
       if (exitCode === null) throw error;
       return exitCode;
@@ -142,16 +143,18 @@ function storedPast(store: Store, description: string): Past {
 }
 
 /**
- * Whether the restore point is in the newest chain. After a restore, the cluster may reuse an older
- * chain's revision numbers for different writes.
+ * Whether a member writes the chain. A writer continues a chain only if its log contains the chain's
+ * last entry. Equal IDs prove nothing, because a rebuilt cluster repeats them.
  */
-function isNewestChain({ chain }: RestorePoint, chains: readonly Chain[]): boolean {
-  return chains.every(
-    ({ fulls }) =>
-      fulls === chain.fulls ||
-      fulls[0] === undefined ||
-      compareAge(fulls[0].chainStart, chain.end) < 0,
-  );
+async function continuesChain(session: Session, { name }: Chain): Promise<boolean> {
+  try {
+    const { members } = await clusterStatus(session);
+    return members.some(({ backup }) => backup?.chain === name);
+  } catch (error) {
+    if (!(error instanceof CommandError || error instanceof ClientError)) throw error;
+    session.note(`Cannot read the cluster's backup status: ${error.message}`);
+    return false;
+  }
 }
 
 async function livePast(client: Client, revision: number, prefix: Uint8Array) {
