@@ -52,6 +52,29 @@ test("a heartbeat does not join a chain to a copy that was restored from its new
 
 test("a heartbeat joins a chain to one with a lower index and a lower revision", async () => {
   const [idle, second] = await twoHistories(() => {});
-  const end = { ...second!.end, revision: idle!.end.revision - 1 };
-  assert.deepEqual(holesIn([idle!, { ...second!, end }]), [[6, 49]]);
+  const end = { ...second!.end, revision: 1 };
+  const fulls = [{ ...second!.fulls[0], revision: 1 }] as const;
+  assert.deepEqual(holesIn([idle!, { ...second!, end, fulls }]), [[6, 49]]);
 });
+
+for (const [kind, revision, index] of [
+  ["restored", 40, 5],
+  ["empty", 1, 5],
+  ["empty and busy", 1, 200],
+] as const) {
+  test(`a cluster's next entry leaves no hole next to a chain of the same ID: ${kind}`, async () => {
+    const original = Object.assign(new SketchedArchive(), { index: 50 });
+    original.startChain();
+    original.segment(39, 1);
+    const { timeMs, archiveClockMs } = original;
+    const chainsAhead = revision < original.revision ? [original.chain] : [];
+    const fields = { index, revision, timeMs, archiveClockMs, chainsAhead };
+    const second = Object.assign(new SketchedArchive(), fields);
+    second.startChain();
+    if (index > original.index) second.segment(100, 0.1);
+    original.segment(1, 1);
+    for (const [name, bytes] of second.destination.objects)
+      original.destination.objects.set(name, bytes);
+    assert.deepEqual(holesIn((await original.archive.chains()).filter(isUsable)), []);
+  });
+}

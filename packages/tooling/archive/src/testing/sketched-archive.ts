@@ -32,6 +32,7 @@ export class SketchedArchive {
   archiveClockMs = 0;
   clockEpoch = 1;
   peerOffsetsMs: number[] = [];
+  chainsAhead: string[] | undefined;
   retentionMs = 24 * HOUR_MS;
   chain = "";
   #chainsCount = 0;
@@ -77,7 +78,9 @@ export class SketchedArchive {
     const manifest: Manifest = {
       ...this.point,
       chain,
+      ...(this.peerOffsetsMs.length > 0 && { peerOffsetsMs: this.peerOffsetsMs }),
       chainStart: this.#chainStart,
+      chainsAhead: this.chainsAhead,
       clusterId,
       memberId: "1",
       term: 1,
