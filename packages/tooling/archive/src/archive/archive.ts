@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { chunksOf, type Destination, type ListedObject } from "../destination/destination.ts";
+import { retryThrottled, type WaitForRetry } from "../destination/throttling.ts";
 import { ObjectError, orObjectError, UnreadableError } from "../errors.ts";
 import {
   checkStored,
@@ -36,15 +37,31 @@ export class Archive {
   readonly destination: Destination;
   /** The age private keys. */
   readonly identities: readonly string[];
+  /** Obeys `Retry-After`. `segment` does not use it, because its callers first reduce their concurrency. */
+  readonly #reader: Pick<Destination, "list" | "read">;
 
-  constructor(destination: Destination, identities: readonly string[] = []) {
+  /** @param waitForRetry - without it, a throttled read fails. */
+  constructor(
+    destination: Destination,
+    identities: readonly string[] = [],
+    waitForRetry?: WaitForRetry,
+  ) {
     this.destination = destination;
     this.identities = identities;
+    const retried = <Result>(read: () => Promise<Result>): Promise<Result> =>
+      read().catch((error: unknown) => retryThrottled(error, waitForRetry, read));
+    this.#reader =
+      waitForRetry === undefined
+        ? destination
+        : {
+            list: () => retried(() => destination.list()),
+            read: (...range) => retried(() => destination.read(...range)),
+          };
   }
 
   /** Returns the chains, sorted by start time. Ignores files that are not part of the archive. */
   async chains(): Promise<Chain[]> {
-    return this.#chainsOf(await this.destination.list());
+    return this.#chainsOf(await this.#reader.list());
   }
 
   /**
@@ -140,7 +157,7 @@ export class Archive {
   async #newestHeartbeat(objects: readonly Listed[]): Promise<Heartbeat | null> {
     const names = objects.filter(({ kind }) => kind === "heartbeat").map(({ name }) => name);
     const name = names.sort().at(-1);
-    const bytes = name && (await this.destination.read(name, 0, HEADER_BYTES));
+    const bytes = name && (await this.#reader.read(name, 0, HEADER_BYTES));
     return bytes ? decodeMetadata<Heartbeat>(name, bytes) : null;
   }
 
@@ -201,12 +218,12 @@ export class Archive {
   /** Returns null if the manifest does not exist. */
   async manifest(chain: string, index: number): Promise<Manifest | null> {
     const name = manifestName(chain, index);
-    const bytes = await this.destination.read(name, 0, HEADER_BYTES);
+    const bytes = await this.#reader.read(name, 0, HEADER_BYTES);
     return bytes && decodeMetadata<Manifest>(name, bytes);
   }
 
   async header(name: string): Promise<SegmentHeader> {
-    const bytes = await this.destination.read(name, 0, HEADER_BYTES);
+    const bytes = await this.#reader.read(name, 0, HEADER_BYTES);
     if (bytes === null) throw new ObjectError(name, "is missing");
     return decodeSegmentHeader(name, bytes);
   }
@@ -228,7 +245,7 @@ export class Archive {
   async *#checkedChunks(name: string, expected: StoredFile): AsyncIterable<Buffer> {
     const hash = createHash("sha256");
     let sizeBytes = 0;
-    for await (const chunk of chunksOf(this.destination, name)) {
+    for await (const chunk of chunksOf(this.#reader, name)) {
       hash.update(chunk);
       sizeBytes += chunk.length;
       yield chunk;

@@ -46,7 +46,10 @@ export interface Destination {
 }
 
 /** @throws ObjectError if the object does not exist. */
-export async function* chunksOf(destination: Destination, name: string): AsyncIterable<Buffer> {
+export async function* chunksOf(
+  destination: Pick<Destination, "read">,
+  name: string,
+): AsyncIterable<Buffer> {
   for (let offset = 0; ; offset += CHUNK_BYTES) {
     const chunk = await destination.read(name, offset, CHUNK_BYTES);
     if (chunk === null) throw new ObjectError(name, "is missing");

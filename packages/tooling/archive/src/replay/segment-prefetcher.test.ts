@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { Archive } from "../archive/archive.ts";
 import { S3Error } from "../destination/s3-client.ts";
 import { ObjectError } from "../errors.ts";
 import type { Segment } from "../format/segment.ts";
 import { PREFETCH_BYTES, PREFETCH_SEGMENTS } from "../limits.ts";
+import { MemoryDestination } from "../testing/memory-destination.ts";
+import { SketchedArchive } from "../testing/sketched-archive.ts";
 import { SegmentPrefetcher } from "./segment-prefetcher.ts";
 
 /** Each range is a segment named "first-last". By default, no read ever finishes. */
@@ -137,4 +140,29 @@ test("a replay that is already serial also waits for the Retry-After delay", asy
 test("without waitForRetry, as in a member, a throttled read fails", async () => {
   const read = () => Promise.reject(slowDown({ "retry-after": "6" }));
   await assert.rejects(prefetcherOf([[1, 1]], 1, read).prefetcher.read(0, Infinity), /503/);
+});
+
+test("a listing, a manifest and a snapshot also wait for the Retry-After delay", async () => {
+  const sketch = new SketchedArchive();
+  sketch.startChain();
+  const { destination } = sketch;
+  let waitsCount = 0;
+  let isThrottled = true;
+  const throttled = <Result>(read: () => Promise<Result>) => {
+    if (isThrottled) return Promise.reject(slowDown({ "retry-after": "1" }));
+    isThrottled = true;
+    return read();
+  };
+  const gateway = Object.assign(new MemoryDestination(), {
+    list: () => throttled(() => destination.list()),
+    read: (name: string) => throttled(() => destination.read(name, 0, Infinity)),
+  });
+  await assert.rejects(new Archive(gateway).chains(), /503/);
+  const archive = new Archive(gateway, [], async () => {
+    waitsCount++;
+    isThrottled = false;
+  });
+  const [chain] = await archive.chains();
+  await archive.checkFull(chain!.fulls[0]!);
+  assert.equal(waitsCount, 4);
 });
