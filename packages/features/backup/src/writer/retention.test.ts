@@ -11,7 +11,7 @@ const clean = (sketch: SketchedArchive, hours: number, keepDaily = 0) =>
   applyRetention(
     sketch.archive,
     { windowMs: hours * HOUR_MS, keepDaily, clusterId: sketch.clusterId },
-    { timeMs: sketch.timeMs, archiveClockMs: sketch.archiveClockMs },
+    sketch,
     (full) =>
       verifyReplacement(
         {
@@ -315,4 +315,27 @@ test("a chain whose only manifest is unreadable is not an unfinished upload", as
   sketch.segment(1, 24);
   await clean(sketch, 12);
   assert.deepEqual(namesOf(sketch, chain), names);
+});
+
+test("the snapshots of a member whose two clocks are behind expire no sooner than others", async () => {
+  const slow = Object.assign(new SketchedArchive(), { peerOffsetsMs: [100 * HOUR_MS] });
+  slow.startChain();
+  slow.segment(1, 1);
+  slow.full();
+  // From here on, `slow` has the clocks of another member.
+  slow.write(0, 100);
+  slow.peerOffsetsMs = [-100 * HOUR_MS];
+  slow.write(0, 23);
+  assert.equal((await clean(slow, 24)).removedCount, 0);
+  slow.write(0, 1);
+  assert.ok((await clean(slow, 24)).removedCount > 0);
+});
+
+test("a peer's fast clock does not delay retention", async () => {
+  const sketch = Object.assign(new SketchedArchive(), { peerOffsetsMs: [100 * HOUR_MS] });
+  sketch.startChain();
+  sketch.segment(1, 1);
+  sketch.full();
+  sketch.write(0, 24);
+  assert.ok((await clean(sketch, 24)).removedCount > 0);
 });

@@ -44,7 +44,13 @@ export interface RetentionPolicy {
 export interface Now {
   readonly timeMs: number;
   readonly archiveClockMs: number;
+  /** As in a manifest. */
+  readonly peerOffsetsMs?: readonly number[] | undefined;
 }
+
+/** The time on the cluster's fastest clock, which does not depend on who recorded it. */
+const fastestMs = ({ timeMs, peerOffsetsMs = [] }: Now | Manifest): number =>
+  timeMs + Math.max(0, ...peerOffsetsMs);
 
 export interface Removal {
   readonly chain: Chain;
@@ -72,6 +78,7 @@ export function planRetention(
   // could not list the archive restarts its archive clock, so the earlier states must be old too.
   const isExpired = (full: Manifest): boolean =>
     now.timeMs - full.timeMs >= policy.windowMs &&
+    fastestMs(now) - fastestMs(full) >= policy.windowMs &&
     !recent.some((one) => one === full || (one.index < full.index && one.revision < full.revision));
   const kept = fullsToKeep(own, policy.keepDaily, isExpired);
   // Keep a full snapshot of the chain that followed a reset. Otherwise the reset could no longer be
