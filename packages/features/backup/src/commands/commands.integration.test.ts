@@ -349,7 +349,7 @@ test("an encrypted archive opens with the age program", {
   );
   assert.match(
     (await backup("verify", `--from=${archive}`)).stdout,
-    /ok .*only checksums verified/,
+    /ok .*only checksums verified.*\n {2}Covers the writes up to 20\d\d-/,
   );
   assert.equal((await backupJson(...words, `--backup-age-identity-file=${one.path}`)).keys, 1);
 
