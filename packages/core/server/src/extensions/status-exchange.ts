@@ -29,6 +29,7 @@ export interface PublishedStatus {
   readonly committedIndex: number;
   readonly appliedIndex: number;
   readonly revision: number;
+  readonly compactRevision?: number;
   readonly dbSizeBytes: number;
   readonly dbSizeInUseBytes: number;
   readonly quotaBytes: number;
@@ -72,6 +73,7 @@ const FIELD_TYPES: Readonly<Record<keyof PublishedStatus, string>> = {
   committedIndex: "number",
   appliedIndex: "number",
   revision: "number",
+  compactRevision: "number | undefined",
   dbSizeBytes: "number",
   dbSizeInUseBytes: "number",
   quotaBytes: "number",
@@ -107,6 +109,7 @@ export class StatusExchange {
       committedIndex,
       appliedIndex: store.appliedIndex,
       revision: store.revision,
+      compactRevision: store.compactRevision,
       dbSizeBytes: store.backend.sizeBytes,
       dbSizeInUseBytes: store.backend.sizeInUseBytes,
       quotaBytes: member.quotaBackendBytes,

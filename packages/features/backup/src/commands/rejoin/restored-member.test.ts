@@ -33,6 +33,7 @@ test("the other members may be stopped, restored or waiting for data", async () 
     assert.deepEqual(await find({ a: view(), ...others }), {
       identity: { clusterId: 7n, memberId: 0xbn },
       revision: 5,
+      isJustRaised: false,
     });
   }
 });
@@ -61,3 +62,14 @@ test("a member cannot rejoin through Go etcd", () =>
     find({ a: view() }, () => Promise.reject(new PeerRequestError("not found", 404))),
     /restore the backup on every host/,
   ));
+
+test("a revision is just raised if it is compacted, and the peer has not served clients", async () => {
+  for (const [compactRevision, isServing, expected] of [
+    [5, false, true],
+    [4, false, false],
+    [5, true, false],
+  ] as const) {
+    const status = async () => ({ revision: 5, compactRevision, isServing });
+    assert.equal((await find({ a: view() }, status)).isJustRaised, expected);
+  }
+});

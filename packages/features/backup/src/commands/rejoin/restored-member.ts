@@ -15,6 +15,12 @@ export interface Peers {
   status(url: string): Promise<object>;
 }
 
+interface Progress {
+  readonly revision: number;
+  /** Whether the restore has raised the revision, and no client has used the cluster yet. */
+  readonly isJustRaised: boolean;
+}
+
 const rejection = (message: string) => new CommandError(ExitCode.Error, message);
 const sha1 = (bytes: Uint8Array): Uint8Array => createHash("sha1").update(bytes).digest();
 
@@ -23,7 +29,7 @@ export async function findRestoredMember(
   peers: Peers,
   peer: string,
   local: Pick<Member, "name" | "peerUrls">,
-): Promise<{ identity: MemberIdentity; revision: number }> {
+): Promise<{ identity: MemberIdentity } & Progress> {
   const found = await peers.members([peer]).catch((error: unknown) => {
     if (!(error instanceof PeerRequestError)) throw error;
     throw rejection(
@@ -64,7 +70,7 @@ export async function findRestoredMember(
     if (members[i] === listed) throw rejection(`a member is running at ${url}; stop it first`);
     check(url, view);
   }
-  return { identity: { clusterId, memberId: listed.ID }, revision: await revisionOf(peers, peer) };
+  return { identity: { clusterId, memberId: listed.ID }, ...(await progressOf(peers, peer)) };
 }
 
 function findEntry(
@@ -97,11 +103,13 @@ async function viewOf(peers: Peers, urls: readonly string[]): Promise<PeerMember
   }
 }
 
-async function revisionOf(peers: Peers, peer: string): Promise<number> {
+async function progressOf(peers: Peers, peer: string): Promise<Progress> {
   try {
-    const status = await peers.status(peer);
-    if ("revision" in status && typeof status.revision === "number") return status.revision;
-    throw new PeerRequestError("its status has no revision");
+    const { revision, compactRevision, isServing }: Record<string, unknown> = {
+      ...(await peers.status(peer)),
+    };
+    if (typeof revision !== "number") throw new PeerRequestError("its status has no revision");
+    return { revision, isJustRaised: compactRevision === revision && isServing === false };
   } catch (error) {
     if (!(error instanceof PeerRequestError)) throw error;
     throw rejection(

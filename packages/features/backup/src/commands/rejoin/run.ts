@@ -38,15 +38,16 @@ export const run = defineRun(async (session) => {
     using peers = connectToPeers(file, local.peerUrls);
     using replacement = new Replacement(destination, true);
     replacement.lock();
-    const { identity, revision } = await findRestoredMember(peers, peer, local);
+    const { identity, revision, isJustRaised } = await findRestoredMember(peers, peer, local);
     const old = await inspectReplacedData(session, destination);
     const log = inspectLog(destination, identity);
     if (log === "used" || isSameMember(old.identity, identity)) throw hasDataError(identity);
     // The restore saw only the old data of its own host.
     if (revision >= REVISION_MARGIN && revision < old.minRevision) {
-      session.note(
-        `Warning: the old data has already used revision ${revision}, so watchers can miss writes. To prevent that, start over with a larger --bump-revision.`,
-      );
+      const message = `the old data has already used revision ${revision}, so watchers can miss writes. To prevent that, start over with a larger --bump-revision, so that the revision is at least ${old.minRevision}.`;
+      // Otherwise the restore has kept the revisions on purpose, or starting over would lose writes.
+      if (isJustRaised) throw new CommandError(ExitCode.Error, message);
+      session.note(`Warning: ${message}`);
     }
     session.signal.throwIfAborted();
     const nowMs = session.terminal.wallMs();
