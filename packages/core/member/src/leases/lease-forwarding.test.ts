@@ -348,6 +348,15 @@ test("timeToLive() reports a demotion during the call to both clients and peers"
   assert.deepEqual([client.outcome, other.outcome], ["LeaderChanged", "NotPrimaryLessor"]);
 });
 
+test("a deposed leader does not report a lease that it still has", async () => {
+  const { leases, state } = member();
+  state.isLeader = true;
+  state.confirm = () => Promise.resolve(false);
+  await assert.rejects(leases.timeToLiveHere({ id: ID, keys: false }), {
+    code: "NotPrimaryLessor",
+  });
+});
+
 test("requests to a new leader wait until its lessor is promoted", async () => {
   const { leases, state, time } = member();
   state.isLeader = true;

@@ -256,11 +256,12 @@ export class LeaseForwarding implements Leases {
     { id, keys }: LeaseQuery,
     isWanted: () => boolean = () => true,
   ): Promise<PeerLease> {
-    const { lessor, isLeader } = this.#ports;
+    const { isLeader, isSoleLeader } = this.#ports;
     for (;;) {
       if (!isLeader()) throw new RequestError("NotPrimaryLessor");
       await this.#forwarding.catchUp();
-      if (!lessor().exists(id)) await this.#confirmLeading({ waitsForApply: true });
+      // A deposed leader does not know which leases its successor has granted or revoked.
+      if (!isSoleLeader()) await this.#confirmLeading({ waitsForApply: true });
       const lease = this.#lookUp(id);
       if (lease === null) throw new RequestError("LeaseNotFound");
       if (!keys) return lease;

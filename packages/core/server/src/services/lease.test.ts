@@ -69,3 +69,11 @@ test("a lookup is wanted and can be redirected until it finishes", async (t) => 
   member.redirects.takes = () => true;
   assert.deepEqual((await lookUp(member, 1n)).messages, []);
 });
+
+test("the list of leases includes every grant that was committed before the call", async () => {
+  const member = new ServedMemberAlone();
+  member.canReadNow = false;
+  member.afterReadIndex = (callback) => void grant(member, 7n).then(() => callback(null));
+  const { messages } = await member.call(`${SERVICE}/LeaseLeases`, new Uint8Array());
+  assert.deepEqual(pb.decodeLeaseLeasesResponse(messages[0]!).leases, [{ ID: 7n }]);
+});

@@ -1,7 +1,7 @@
 /** The Lease service. docs/spec/api.md 5. */
 
 import { concatBytes, EMPTY_BYTES } from "@kvorum/base";
-import type { GrpcRoutes } from "@kvorum/http2";
+import type { GrpcRoutes, UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import {
   type Caller,
@@ -13,7 +13,7 @@ import {
 import type { LeaderMonitor } from "../calls/leader-monitor.ts";
 import type { LongLivedStreams } from "../calls/long-lived-streams.ts";
 import type { ServedMember } from "../calls/served-member.ts";
-import { failCall, GatedRoutes, gateError, resumableStreamGate } from "../calls/unary.ts";
+import { failCall, GatedRoutes, gateError, orFail, resumableStreamGate } from "../calls/unary.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import { isLeaseNotFound, LeaseKeepAlives } from "./lease-keep-alives.ts";
 import { respondInChunks } from "./long-response.ts";
@@ -119,7 +119,7 @@ export function registerLease(
     },
   );
 
-  gated.unary("LeaseLeases", etcdserverpb.decodeLeaseLeasesRequest, (_request, call) => {
+  const respondWithLeases = (call: UnaryCall): void => {
     const caller = member.callers.known(call);
     const list = (): Generator<void, LongMessage> => listLeases(member, caller);
     const fail = (error: unknown): void => failCall(member, call, error);
@@ -129,6 +129,12 @@ export function registerLease(
     if (store.lessor.counters.leasesCount <= store.readSizes.smallKeys) {
       respond(finishSteps(list()));
     } else call.onCancel(runRepeatable(options.runSliced, list, respond, fail));
+  };
+
+  gated.unary("LeaseLeases", etcdserverpb.decodeLeaseLeasesRequest, (_request, call) => {
+    const respond = orFail(member, call, () => respondWithLeases(call));
+    if (member.canReadNow) respond(null);
+    else member.afterReadIndex(respond, call, EMPTY_BYTES);
   });
 }
 

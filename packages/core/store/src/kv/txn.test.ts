@@ -172,6 +172,7 @@ test("isReadOnlyTxn() and isSerializableTxn() check both branches", () => {
   const local = range("a", { serializable: true });
   const cases: [Txn, boolean, boolean][] = [
     [{}, true, true],
+    [{ compare: [{ key: new Uint8Array([97]) }] }, true, false],
     [{ success: [range("a")], failure: [local] }, true, false],
     [{ success: [local], failure: [local] }, true, true],
     [{ success: [range("a")], failure: [put("a")] }, false, false],
