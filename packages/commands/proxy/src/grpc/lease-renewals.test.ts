@@ -63,7 +63,7 @@ test("renewal streams that close immediately are reopened with the same delay, h
   await Promise.all(ends);
 });
 
-test("after a revocation, neither a cached response nor one in flight renews a lease", async () => {
+test("renewals that arrive while a request is in flight share the next request", async () => {
   let respond = (_TTL: number): void => {};
   const { renewals } = renewalsOver(
     () =>
@@ -73,15 +73,14 @@ test("after a revocation, neither a cached response nor one in flight renews a l
   );
   const first = renewals.renew(7n);
   await settle();
-  respond(60);
-  assert.equal(await first, await renewals.renew(7n));
-  renewals.invalidate(7n);
-  const inFlight = renewals.renew(7n);
-  renewals.invalidate(7n);
-  const later = renewals.renew(7n);
+  const later = [renewals.renew(7n), renewals.renew(7n)];
   for (const ttl of [60, 0]) {
     await settle();
     respond(ttl);
   }
-  assert.deepEqual([(await inFlight).TTL, (await later).TTL], [0, 0]);
+  const responses = await Promise.all([first, ...later]);
+  assert.deepEqual(
+    responses.map(({ TTL }) => TTL),
+    [60, 0, 0],
+  );
 });

@@ -44,8 +44,6 @@ const CHANGING: readonly string[] = [
 interface Observers {
   /** Called after each call that may affect read results, even if the call failed. */
   readonly changed: () => void;
-  /** Called after each revocation of a lease, even if the call failed. */
-  readonly revoked: (leaseId: bigint) => void;
   readonly renewed: RenewedTokens;
 }
 
@@ -53,7 +51,7 @@ export function registerOthers(
   routes: GrpcRoutes,
   upstream: Upstream,
   passages: ReadonlyMap<string, Passage>,
-  { changed, revoked, renewed }: Observers,
+  { changed, renewed }: Observers,
 ): void {
   const known = [kv, lease, cluster, maintenance, auth].flatMap((service) =>
     (Object.values(service) as Method<unknown, unknown>[]).map(
@@ -67,11 +65,9 @@ export function registerOthers(
     const isChanging = kind === "write" && CHANGING.some((start) => path.startsWith(start));
     routes.unary(path, (view, call) => {
       const request = passage === undefined ? view.slice() : passage.request(view.slice());
-      const revocation = path === lease.revoke.path ? pb.decodeLeaseRevokeRequest(request) : null;
       serveCall(call, async () => {
         const response = await upstream.unary(method, request, call).finally(() => {
           if (isChanging) changed();
-          if (revocation !== null) revoked(revocation.ID);
         });
         if (path === auth.authenticate.path) renewed.recordLogin(call, response);
         call.respond(passage === undefined ? response : passage.response(response));
