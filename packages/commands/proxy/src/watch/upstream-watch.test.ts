@@ -7,12 +7,17 @@ function openAt(startRevision: number) {
   const starts: number[] = [];
   const inners: ScriptedWatch[] = [];
   const seen: string[] = [];
-  const watch = new UpstreamWatch((start) => {
-    assert.ok(inners.every(({ isCanceled }) => isCanceled));
-    starts.push(start);
-    inners.push(new ScriptedWatch());
-    return inners.at(-1)!;
-  }, startRevision);
+  const probes: ScriptedWatch[] = [];
+  const watch = new UpstreamWatch(
+    (start) => {
+      assert.ok(inners.every(({ isCanceled }) => isCanceled));
+      starts.push(start);
+      inners.push(new ScriptedWatch());
+      return inners.at(-1)!;
+    },
+    startRevision,
+    () => probes[probes.push(new ScriptedWatch()) - 1]!,
+  );
   void (async () => {
     for await (const { created, canceled, header, events } of watch) {
       const kind = canceled ? "canceled" : created ? "created" : "progress";
@@ -21,7 +26,7 @@ function openAt(startRevision: number) {
   })();
   const inner = () => inners.at(-1)!;
   const create = (revision: number) => inner().respond({ created: true, revision });
-  return { watch, starts, seen, inner, create };
+  return { watch, starts, seen, inner, create, probes };
 }
 
 test("a watch from a future revision starts now, and filters the earlier events", async () => {
@@ -62,4 +67,25 @@ test("only the compaction of a needed revision cancels a watch that started earl
     await inner().respond({ canceled: true, compactRevision, revision: 20 });
     assert.deepEqual([starts.at(-1), seen.at(-1)], [compactRevision === 9 ? 9 : 0, last]);
   }
+});
+
+test("a watch is canceled if a restored cluster cancels its probe", async () => {
+  const { seen, create, probes } = openAt(9);
+  await create(5);
+  await create(5);
+  await probes[0]!.respond({ canceled: true, compactRevision: 6, revision: 5 });
+  assert.deepEqual(seen, ["created 5", "canceled 5"]);
+});
+
+test("a probe is needed only beyond the next revision, and only until the cluster reaches it", async () => {
+  const next = openAt(6);
+  await next.create(5);
+  assert.equal(next.probes.length, 0);
+  const { inner, create, probes } = openAt(9);
+  await create(5);
+  await create(5);
+  await inner().events(7);
+  assert.equal(probes[0]!.isCanceled, false);
+  await inner().events(8);
+  assert.equal(probes[0]!.isCanceled, true);
 });
