@@ -1,7 +1,6 @@
 /** Routes for all v3 API methods. Methods without special handling are forwarded unchanged. */
 
 import type { GrpcRoutes } from "@kvorum/http2";
-import { etcdserverpb as pb } from "@kvorum/proto";
 import { auth, cluster, kv, lease, type Method, maintenance } from "@kvorum/transport";
 import { type Passage, SCHEMA_CHECK_PATH } from "./namespace.ts";
 import type { RenewedTokens } from "./renewed-tokens.ts";

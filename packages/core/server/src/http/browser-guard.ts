@@ -46,7 +46,7 @@ export class BrowserGuard {
    */
   denial(request: BrowserRequest, needsLogin: () => boolean): Rejection | null {
     const origin = request.header("origin");
-    if (origin === undefined && !isBrowserAgent(request.header("user-agent"))) return null;
+    if (origin === undefined && !isFromBrowser(request)) return null;
     if (this.#origins.has("*") || this.#origins.has(origin ?? "")) return null;
     if (origin !== undefined && !isSameOrigin(request))
       return { status: 403, text: FOREIGN_ORIGIN };
@@ -84,7 +84,16 @@ export function isSameOrigin(request: BrowserRequest): boolean {
   return originHost(request) === (request.header("host") ?? "").toLowerCase();
 }
 
-/** After DNS rebinding, a page's GET requests have no Origin header. */
-function isBrowserAgent(agent = ""): boolean {
-  return agent.startsWith("Mozilla/") && !agent.includes("PowerShell/");
+/**
+ * After DNS rebinding, a page's GET requests have no Origin header. Firefox lets the page replace
+ * User-Agent, but it can neither remove Accept-Language nor set Sec-Fetch-Mode. Node.js's `fetch`
+ * sends both of those, whereas a browser sends only the first to an insecure origin.
+ */
+function isFromBrowser(request: BrowserRequest): boolean {
+  const agent = request.header("user-agent") ?? "";
+  if (agent.startsWith("Mozilla/") && !agent.includes("PowerShell/")) return true;
+  return (
+    request.header("accept-language") !== undefined &&
+    request.header("sec-fetch-mode") === undefined
+  );
 }

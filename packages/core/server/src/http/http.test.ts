@@ -336,6 +336,11 @@ test("without --cors, no other site's page can use etcd's APIs, and other client
       [{ ...rebound, ...browser }, 421],
       [{ Host: "localhost:1", Origin: "http://localhost:1", ...browser }, null],
       [{ ...rebound, "User-Agent": "Patroni/4.0" }, null],
+      [{ ...rebound, "User-Agent": "Patroni/4.0", "Accept-Language": "" }, 421],
+      [
+        { ...rebound, "User-Agent": "node", "Accept-Language": "*", "Sec-Fetch-Mode": "cors" },
+        null,
+      ],
       [{ ...rebound, "User-Agent": "Mozilla/5.0 (Windows NT) WindowsPowerShell/5.1" }, null],
     ];
     const upgrade = {
