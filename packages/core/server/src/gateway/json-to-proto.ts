@@ -6,12 +6,14 @@
  * stay exact, and unknown fields of any depth or number cost only their bytes. Fields are written
  * in input order, and zero values are omitted if absence means the same. The input must already
  * have passed JsonScanner. Semantic errors use the messages of Go's mapper, with 1-based line and
- * column.
+ * column. Unlike that mapper, this one rejects a misspelled field or enum name, whose loss would
+ * change the request.
  */
 
 import { isUtf8 } from "node:buffer";
 import { assert, bytesToLatin1 } from "@kvorum/base";
 import { type FieldDescriptor, MAX_MESSAGE_DEPTH, type MessageDescriptor } from "@kvorum/proto";
+import { misspellingsOf } from "../config/ineffective-settings.ts";
 import { decodeBase64 } from "./base64.ts";
 import { ProtoBuilder } from "./proto-builder.ts";
 
@@ -29,6 +31,10 @@ const MAX_NAME_BYTES = 64;
  * search.
  */
 const SHORT_STRING_BYTES = 64;
+/** How many unknown fields of a request are checked for misspellings. The others are only skipped. */
+const MAX_CHECKED_NAMES = 256;
+/** These values mean the same as an absent field. */
+const ZERO_VALUE = /^(null|false|0|"0?"|\[\s*]|\{\s*})$/;
 const MAX_INITIAL_BYTES = 64 * 1024;
 
 interface FieldPlan {
@@ -45,6 +51,8 @@ interface MessagePlan {
    */
   readonly firstBytes: Uint8Array;
   readonly fieldsCount: number;
+  /** Returns the field name of which an unknown key is a misspelling, or null. */
+  readonly meantBy: (key: string) => string | null;
 }
 
 const plans = new WeakMap<MessageDescriptor, MessagePlan>();
@@ -59,7 +67,8 @@ function planOf(descriptor: MessageDescriptor): MessagePlan {
   });
   const firstBytes = new Uint8Array(256);
   for (const name of fields.keys()) firstBytes[name.charCodeAt(0)] = 1;
-  const plan = { fields, firstBytes, fieldsCount: descriptor.fields.length };
+  const meantBy = misspellingsOf(descriptor.fields.map(({ name }) => name));
+  const plan = { fields, firstBytes, fieldsCount: descriptor.fields.length, meantBy };
   plans.set(descriptor, plan);
   return plan;
 }
@@ -88,6 +97,7 @@ class Decoder {
   readonly #text: Buffer;
   #position = 0;
   #depth = 0;
+  #checkedCount = 0;
   /** Whether the last string token contained escapes. */
   #hasEscapes = false;
 
@@ -107,6 +117,7 @@ class Decoder {
     const plan = planOf(descriptor);
     const seen = new Uint8Array(plan.fieldsCount);
     let oneofs: string[] | null = null;
+    let misspelled: { start: number; meant: FieldPlan }[] | null = null;
     this.#position++;
     for (;;) {
       const keyStart = this.#skipBlanks();
@@ -121,7 +132,8 @@ class Decoder {
       this.#position++;
       const valueStart = this.#skipBlanks();
       if (known === undefined) {
-        this.#skipValue();
+        const meant = this.#skipUnknown(plan, keyStart, valueStart);
+        if (meant !== null) (misspelled ??= []).push({ start: keyStart, meant });
         continue;
       }
       const { field, position } = known;
@@ -147,8 +159,28 @@ class Decoder {
       if (field.repeated) this.#list(field);
       else this.#single(field, field.presence);
     }
+    // Some clients send a field under two spellings.
+    const lost = misspelled?.find(({ meant }) => seen[meant.position] === 0);
+    if (lost !== undefined) {
+      const name = this.#tokenAt(lost.start);
+      throw this.#mistake(
+        lost.start,
+        `unknown field ${name}; did you mean "${lost.meant.field.name}"?`,
+      );
+    }
     this.#position++;
     this.#depth--;
+  }
+
+  /** Skips the value of an unknown key. Returns the field that the key misspells, if the value matters. */
+  #skipUnknown(plan: MessagePlan, keyStart: number, valueStart: number): FieldPlan | null {
+    const end = this.#skipValue();
+    if (this.#checkedCount++ >= MAX_CHECKED_NAMES) return null;
+    if (end - valueStart <= SHORT_STRING_BYTES && ZERO_VALUE.test(this.#slice(valueStart, end)))
+      return null;
+    const meant = plan.meantBy(this.#tokenAt(keyStart).slice(1, -1));
+    this.#position = end;
+    return meant === null ? null : plan.fields.get(meant)!;
   }
 
   #list(field: FieldDescriptor): void {
@@ -215,7 +247,7 @@ class Decoder {
     this.output.lengthDelimited(value);
   }
 
-  /** Reads a boolean, integer or enum. Returns null for an unknown enum name, which is omitted. */
+  /** Reads a boolean, integer or enum. Returns null for another spelling of an enum's zero value. */
   #number(field: FieldDescriptor): bigint | null {
     const start = this.#skipBlanks();
     const first = this.#text[start]!;
@@ -231,7 +263,12 @@ class Decoder {
         const name = this.#decodeString(start, end);
         if (name === null) throw this.#badString(start);
         const values = field.values!;
-        return Object.hasOwn(values, name) ? BigInt(values[name]!) : null;
+        if (Object.hasOwn(values, name)) return BigInt(values[name]!);
+        if (name === "" || values[name.toUpperCase()] === 0) return null;
+        throw this.#mistake(
+          start,
+          `${field.name} must be one of ${Object.keys(values).join(", ")}`,
+        );
       }
       const value = isNumberStart(first) ? parseInteger(this.#slice(start, end)) : null;
       if (value === null || value !== BigInt.asIntN(32, value)) {

@@ -78,21 +78,41 @@ test("two members of the same oneof are rejected", () => {
   assert.equal(set.version, 0n, "a zero value in a oneof is present");
 });
 
-test("unknown fields of any kind and depth are ignored, and so are unknown enum names", () => {
+test("unknown fields of any kind and depth are ignored", () => {
   const message = readRange(
-    '{"a":{"b":[1,{"c":"}\\"]"},[]],"key":"eA=="},"key":"eQ==","sort_order":"NOPE","z":-1.5e3}',
+    '{"a":{"b":[1,{"c":"}\\"]"},[]],"key":"eA=="},"key":"eQ==","sort_order":"none","z":-1.5e3}',
   ) as etcdserverpb.RangeRequest;
   assert.deepEqual([...message.key], [0x79]);
   assert.equal(message.sortOrder, 0);
   assert.equal(field('{"sort_order":"DESCEND"}', "sortOrder"), 2);
-  assert.equal(field('{"sort_order":"descend"}', "sortOrder"), 0);
   assert.equal(field('{"sort_order":7}', "sortOrder"), 7);
   assert.equal(
     field('{"sort_order":true}', "sortOrder"),
     "proto: (line 1:15): invalid value for enum field sortOrder: true",
   );
   assert.equal(field('{"__proto__":1,"constructor":2,"limit":3}', "limit"), 3);
-  assert.equal(field('{"sort_order":"constructor"}', "sortOrder"), 0);
+});
+
+test("a misspelled field or enum name is rejected, unless it cannot change the request", () => {
+  for (const [json, expected] of [
+    ['{"Limit":3}', 'proto: (line 1:2): unknown field "Limit"; did you mean "limit"?'],
+    [
+      '{"rang_end":"YQ=="}',
+      'proto: (line 1:2): unknown field "rang_end"; did you mean "range_end"?',
+    ],
+    [
+      '{"sort_order":"descend"}',
+      "proto: (line 1:15): sort_order must be one of NONE, ASCEND, DESCEND",
+    ],
+    [
+      '{"sort_order":"constructor"}',
+      "proto: (line 1:15): sort_order must be one of NONE, ASCEND, DESCEND",
+    ],
+    ['{"Limit":3,"limit":4}', 4],
+    ['{"Key":"","Revision":0,"KeysOnly":false,"RangeEnd":null,"limit":4}', 4],
+    ['{"timeout":5,"limit":4}', 4],
+  ] as const)
+    assert.equal(field(json, "limit"), expected, json);
   const watch = read("WatchCreateRequest", '{"filters":["NODELETE","NOPE",0]}');
   assert.deepEqual((watch as etcdserverpb.WatchCreateRequest).filters, [1, 0]);
 });
