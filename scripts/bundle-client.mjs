@@ -10,6 +10,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
 import { commit, target } from "./bundle-options.mjs";
+import { licenseOf } from "./licenses.mjs";
 import { packagesFolder, root, SOURCE_CONDITION } from "./workspaces.mjs";
 
 /** The library's entry point below packages/. */
@@ -70,7 +71,8 @@ export async function bundleClient() {
   ];
   for (const { format, file, contents } of formats) {
     const stdin = { contents, resolveDir: root };
-    const { outputFiles } = await build({ ...options, stdin, format });
+    const footer = { js: `/*! ${licenseOf("@exodus/bytes")}*/` };
+    const { outputFiles } = await build({ ...options, stdin, format, footer });
     writeFileSync(join(target, file), withoutCodecNames(outputFiles[0].text));
   }
 }

@@ -88,7 +88,7 @@ export const layers = {
   },
 
   [KUBERNETES_OBJECTS]: { imports: [] },
-  [KEY_FORMATS]: { imports: [KUBERNETES_OBJECTS], browser: true },
+  [KEY_FORMATS]: { imports: ["core/base", KUBERNETES_OBJECTS], browser: true },
   "features/kit": {
     imports: [...wholeCore, ...clients, COMMAND_KIT, KEY_FORMATS, "tooling/connection"],
   },

@@ -55,6 +55,7 @@ export {
 export { GrpcStatus } from "./grpc-status.ts";
 export { importFitsQuota, neededQuotaBytes } from "./import-quota.ts";
 export { IndexedHeap } from "./indexed-heap.ts";
+export { LineReader } from "./line-reader.ts";
 export type { Clock, Random, TimerHandle, Timers } from "./ports.ts";
 export { keyAfterPrefix, prefixEnd } from "./prefix-end.ts";
 export { OPEN_END, RangeIndex } from "./range-index.ts";
@@ -72,7 +73,7 @@ export { SequenceMap } from "./sequence-map.ts";
 export { shellWord } from "./shell-word.ts";
 export { formatSize, parseSize } from "./size-text.ts";
 export { StopStack } from "./stop-stack.ts";
-export { decodeTextFile, LineReader } from "./text-file.ts";
+export { decodeLossy, decodeTextFile } from "./text-file.ts";
 export { setSuspendAwareTimeout, unboundedTimers } from "./timers.ts";
 export { withoutUrlPasswords } from "./url-passwords.ts";
 export {

@@ -21,7 +21,6 @@ test("an export is imported unchanged, also after an editor has changed its enco
     text,
     `\ufeff${text.replaceAll("\n", "\r\n")}`,
     utf16,
-    utf16.subarray(2),
     Buffer.from(utf16).swap16(),
   ]) {
     assert.deepEqual(imported(file), pairs);
@@ -43,7 +42,8 @@ test("the files of etcdctl and Consul are recognized as base64", () => {
 test("a file that cannot be imported exactly is rejected with the cause", () => {
   const cases: [string | Buffer, RegExp][] = [
     ["", /not valid JSON/],
-    [Buffer.from('[{"key":"é","value":""}]', "latin1"), /not valid UTF-8/],
+    [Buffer.from('[{"key":"é","value":""}]', "latin1"), /line 1 is not UTF-8/],
+    [Buffer.from("{}", "utf16le"), /UTF-16 without a byte order mark: save the file as UTF-8/],
     ["null", /must have the form/],
     ['{"a":{"b":"c"}}', /value of "a" must be a string/],
     ['{"a":null}', /value of "a" must be a string/],

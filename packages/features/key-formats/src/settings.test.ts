@@ -75,12 +75,13 @@ test("properties without a valid separator or without a profile are one document
   assert.equal(keysOf(["a=1", "#---", "spring.profiles.active=dev"]).length, 2);
 });
 
-test("Latin-1, quotes and a repeated key cause warnings", () => {
+test("quotes and a repeated key cause warnings, and Latin-1 is an error", () => {
   assert.match(parseImport(Buffer.from('a="b"'), "a.properties").warnings!.join(), /Quotes/);
-  const bytes = Buffer.from("a=1\na=é", "latin1");
+  const bytes = Buffer.from("a=1\na=é");
   assert.deepEqual(read(bytes, "a.properties"), { a: "é" });
-  assert.match(parseImport(bytes, "a.properties").warnings!.join(), /Latin-1.*Line 2 .*line 1/);
-  assert.throws(() => read(bytes, ".env"), /not valid UTF-8/);
+  assert.match(parseImport(bytes, "a.properties").warnings!.join(), /Line 2 .*line 1/);
+  for (const name of ["a.properties", ".env"])
+    assert.throws(() => read(Buffer.from("a=1\nb=é", "latin1"), name), /line 2 is not UTF-8/);
 });
 
 test(".env has quotes and comments, and expands nothing", () => {

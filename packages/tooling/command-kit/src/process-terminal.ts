@@ -5,7 +5,7 @@
 
 import { readFileSync, readSync, writeSync } from "node:fs";
 import { isatty } from "node:tty";
-import { bytesToText, LineReader } from "@kvorum/base";
+import { bytesToText, LineReader, ValueError } from "@kvorum/base";
 import { exitProcess } from "@kvorum/base/exit-process";
 import { CommandError, ExitCode } from "./exit.ts";
 import { HiddenInput } from "./hidden-input.ts";
@@ -83,6 +83,16 @@ export function processArguments(): string[] {
   return all.slice(all.length - decoded.length);
 }
 
+function nextLine(lines: LineReader): string | null {
+  try {
+    const line = lines.next();
+    return line && bytesToText(line);
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    throw new CommandError(ExitCode.Error, `cannot read standard input, because ${error.message}`);
+  }
+}
+
 export class ProcessTerminal implements Terminal {
   readonly env = process.env;
   readonly envNames: readonly string[] = Object.keys(process.env);
@@ -129,8 +139,8 @@ export class ProcessTerminal implements Terminal {
 
   readLine(): string | null {
     for (;;) {
-      const line = this.#lines.next();
-      if (line !== null) return bytesToText(line);
+      const line = nextLine(this.#lines);
+      if (line !== null) return line;
       if (this.#hasEnded) return null;
       const chunk = readChunk(READ_CHUNK_BYTES);
       if (chunk.length > 0) this.#lines.push(chunk);
@@ -145,10 +155,10 @@ export class ProcessTerminal implements Terminal {
     const lines = new LineReader();
     for await (const chunk of process.stdin as AsyncIterable<Uint8Array>) {
       lines.push(chunk);
-      for (let line = lines.next(); line !== null; line = lines.next()) yield bytesToText(line);
+      for (let line = nextLine(lines); line !== null; line = nextLine(lines)) yield line;
     }
     lines.end();
-    for (let line = lines.next(); line !== null; line = lines.next()) yield bytesToText(line);
+    for (let line = nextLine(lines); line !== null; line = nextLine(lines)) yield line;
   }
 
   async readSecret(prompt: string, promptsOnStderr = false): Promise<string | null> {

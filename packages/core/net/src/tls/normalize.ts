@@ -1,6 +1,6 @@
 /** Validates the TLS options that an application passes in memory. */
 
-import { decodeTextFile } from "@kvorum/base";
+import { decodeLossy } from "@kvorum/base";
 import {
   decodePrivateKey,
   looksLikeDer,
@@ -77,6 +77,5 @@ function toPem(name: "tls.ca" | "tls.cert" | "tls.key", value: unknown): TlsInpu
 
 /** Decodes UTF-16 and removes byte order marks, including marks between concatenated files. */
 function cleanText(bytes: Buffer): string {
-  const isUtf16 = /^(fffe|feff)/.test(bytes.toString("hex", 0, 2));
-  return (isUtf16 ? decodeTextFile(bytes) : bytes.toString()).replaceAll("\uFEFF", "");
+  return decodeLossy(bytes).replaceAll("\uFEFF", "");
 }

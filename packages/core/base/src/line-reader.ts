@@ -1,0 +1,47 @@
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
+import { concatBytes, EMPTY_BYTES } from "./bytes.ts";
+import { ValueError } from "./go-values.ts";
+
+const LINE_FEED = 0x0a;
+const UTF8_MARK_BYTES = 3;
+
+/**
+ * Splits chunked input at line feeds, and removes a UTF-8 byte order mark. Invalid UTF-8 is
+ * preserved, because lines may contain keys and values.
+ */
+export class LineReader {
+  readonly #lines: Uint8Array[] = [];
+  #rest: Uint8Array = EMPTY_BYTES;
+  #isFirst = true;
+
+  push(chunk: Uint8Array): void {
+    const bytes = concatBytes([this.#rest, chunk]);
+    let start = 0;
+    for (let at = bytes.indexOf(LINE_FEED); at >= 0; at = bytes.indexOf(LINE_FEED, start)) {
+      this.#lines.push(bytes.subarray(start, at));
+      start = at + 1;
+    }
+    this.#rest = bytes.subarray(start);
+  }
+
+  /** Signals the end of the input. */
+  end(): void {
+    if (this.#rest.length > 0) this.#lines.push(this.#rest);
+    this.#rest = EMPTY_BYTES;
+  }
+
+  /**
+   * Returns the next line without its line feed, or null if none is available yet.
+   *
+   * @throws ValueError if the input starts with a UTF-16 byte order mark
+   */
+  next(): Uint8Array | null {
+    const line = this.#lines.shift() ?? null;
+    if (line === null || !this.#isFirst) return line;
+    this.#isFirst = false;
+    const encoding = getBOMEncoding(line);
+    if (encoding === null) return line;
+    if (encoding === "utf-8") return line.subarray(UTF8_MARK_BYTES);
+    throw new ValueError("it is UTF-16: convert it to UTF-8");
+  }
+}
