@@ -1,10 +1,9 @@
 /** Converts values to the text that the editor shows, and back. */
 
 import { fromBytes, isUtf8, toBytes } from "@kvorum/key-formats/bytes";
+import { indentJson } from "@kvorum/key-formats/indent-json";
 
 export type Format = "text" | "json" | "yaml" | "hex";
-
-const MAX_INDENT = 40;
 
 export const isBinary = (value: string): boolean => !isUtf8(value) || value.includes("\0");
 
@@ -23,19 +22,6 @@ export function detectFormat(key: string, value: string): Format {
   if (/^\s*[[{]/.test(value) && jsonError(value) === null) return "json";
   const looksLikeYaml = /^(?:---|[\w.-]+:(?: .*)?)\r?\n\s*\S/m.test(value.slice(0, 1000));
   return /\.ya?ml$/.test(key) || looksLikeYaml ? "yaml" : "text";
-}
-
-/** Indents valid JSON. Unlike JSON.stringify, it keeps large numbers, escapes and the order of keys. */
-export function indentJson(json: string): string {
-  let depth = 0;
-  const newline = () => `\n${"  ".repeat(Math.min(depth, MAX_INDENT))}`;
-  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
-    if (token.startsWith('"')) return token;
-    if (token === "{" || token === "[") depth++;
-    else if (token === "}" || token === "]") depth--;
-    else if (token !== ",") return token === ":" ? ": " : token.replace(/\s/g, "");
-    return "}]".includes(token) ? newline() + token : token + newline();
-  });
 }
 
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));

@@ -1,6 +1,7 @@
 /** Edits a value as text, JSON, YAML or hex. */
 
 import { fromBytes, isUtf8 } from "@kvorum/key-formats/bytes";
+import { indentJson } from "@kvorum/key-formats/indent-json";
 import { FileUp, WandSparkles } from "lucide";
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef } from "preact/hooks";
@@ -10,7 +11,7 @@ import { SafeText } from "../../../ui/safe-text.tsx";
 import { Tabs } from "../../../ui/tabs.tsx";
 import { toastError } from "../../../ui/toast.tsx";
 import { Editor } from "./editor.tsx";
-import { detectFormat, type Format, fromHex, indentJson, jsonError, toHex } from "./formats.ts";
+import { detectFormat, type Format, fromHex, jsonError, toHex } from "./formats.ts";
 import { useYaml } from "./use-yaml.ts";
 
 /** This limit is higher than any typical --max-request-bytes. The member enforces its own limit. */

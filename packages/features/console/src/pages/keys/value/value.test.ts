@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { indentJson } from "@kvorum/key-formats/indent-json";
 import { isKubernetesValue, parseKubernetes } from "@kvorum/key-formats/kubernetes";
 import * as fc from "fast-check";
 import { kubernetesObject } from "../../../testing/kubernetes-objects.ts";
-import { detectFormat, fromHex, indentJson, toHex } from "./formats.ts";
+import { detectFormat, fromHex, toHex } from "./formats.ts";
 import { diffValues } from "./line-diff.ts";
 import { brokenSyntax } from "./syntax-check.ts";
 import { jsonToYaml, yamlError } from "./yaml.ts";
