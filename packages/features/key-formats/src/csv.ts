@@ -1,8 +1,10 @@
 /** Reads CSV (RFC 4180) with the separators and line endings that spreadsheets write. */
 
+import Papa from "papaparse";
 import { type Separator, SeparatorError } from "./format-error.ts";
 import { TOO_MANY_KEYS } from "./limits.ts";
 import { isHeading } from "./sheet.ts";
+import { hasMoreMatches } from "./yaml.ts";
 
 /** A spreadsheet may save all of its rows, including the empty ones. */
 const MAX_ROWS = 2 ** 20 + 1;
@@ -16,21 +18,25 @@ export function parseCsv(file: string, chosen?: Separator): string[][] {
   const [hint = "", declared] = /^sep=([,;\t|])(?:\r\n?|\n)/i.exec(file) ?? [];
   const text = file.slice(hint.length);
   const separator = declared ?? chosen ?? detectSeparator(text.slice(0, SAMPLE_CHARS));
-  const cell = RegExp(
-    `(?:"([^"]*(?:""[^"]*)*)"|((?!")[^${separator}\\r\\n]*))([${separator}]|\\r\\n?|\\n|$)`,
-    "y",
-  );
-  const rows: string[][] = [[]];
-  for (let cells = 1; ; cells++) {
-    const match = cell.exec(text);
-    if (match === null) throw new Error(`Row ${rows.length} has an unclosed or misplaced quote.`);
-    const [, quoted, plain, terminator] = match;
-    // In V8, the result of replaceAll retains 64 bytes for each replacement.
-    rows.at(-1)!.push(plain ?? quoted!.split('""').join('"'));
-    if (terminator === "") return rows;
-    if (terminator !== separator) rows.push([]);
-    if (rows.length > MAX_ROWS || cells > MAX_CELLS) throw new Error(TOO_MANY_KEYS);
-  }
+  // Papa Parse accepts one kind of line ending. Those in quoted cells belong to the values.
+  const quotedOrEnding = RegExp(`((?<![^${separator}\\r\\n])"[^"]*(?:""[^"]*)*")|\\r\\n?`, "g");
+  if (hasMoreMatches(text, RegExp(`[${separator}]`, "g"), MAX_CELLS))
+    throw new Error(TOO_MANY_KEYS);
+  const normalized = text.replace(quotedOrEnding, (_, quoted?: string) => quoted ?? "\n");
+  const rows: string[][] = [];
+  Papa.parse<string[]>(normalized, {
+    delimiter: separator,
+    newline: "\n",
+    fastMode: false,
+    step({ data, errors }) {
+      if (errors.length > 0)
+        throw new Error(`Row ${rows.length + 1} has an unclosed or misplaced quote.`);
+      if (rows.length === MAX_ROWS) throw new Error(TOO_MANY_KEYS);
+      // In V8, a string retains 64 bytes for each quote that was replaced in it, and its copy does not.
+      rows.push(data.map((cell) => (cell.includes('"') ? structuredClone(cell) : cell)));
+    },
+  });
+  return rows;
 }
 
 /**

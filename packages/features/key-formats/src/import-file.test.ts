@@ -108,6 +108,14 @@ test("CSV is read as spreadsheets save it", () => {
     assert.throws(() => imported(file, "keys.csv", { headingRow: 0 }), message);
 });
 
+test("mixed line endings separate rows, and stay in a quoted cell", () => {
+  assert.deepEqual(imported('key,value\r\na,5" disk\nb,"1\r\n2"\rc,3\r\n', "k.csv"), [
+    ["a", '5" disk'],
+    ["b", "1\r\n2"],
+    ["c", "3"],
+  ]);
+});
+
 test("a title or a heading never becomes a key without a choice", () => {
   for (const file of ["Shop;\nKey;Value\na;1", 'Shop, east\n\n;"KEY"; Value\n;a;1\n;Key;Value'])
     assert.deepEqual(imported(file, "k.csv"), [["a", "1"]]);
