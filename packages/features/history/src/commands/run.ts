@@ -4,7 +4,6 @@ import { formatSize, textToBytes } from "@kvorum/base";
 import { badArguments } from "@kvorum/command-kit";
 import { bytesField, type TimeJson } from "@kvorum/feature-kit";
 import {
-  canonicalTime,
   defineRun,
   diffLines,
   parsePastTime,
@@ -63,7 +62,7 @@ function readSelection({ args, flags, terminal }: Session): Selection & { sinceM
   return {
     key: textToBytes(args[0]!),
     isPrefix,
-    since: since && canonicalTime(since),
+    since,
     sinceMs,
     limit,
   };

@@ -2,7 +2,7 @@
 
 export { hasValue, isSuperseded, statesBetween, transactionsOf } from "@kvorum/key-formats/planner";
 export { adminMethod } from "../calls/admin-call.ts";
-export { canonicalTime, parsePastTime } from "../parse-time.ts";
+export { parsePastTime } from "../parse-time.ts";
 export { addRecord, RECORD_ROLES, readRecords, removeRecord } from "../records/records.ts";
 export {
   keyFileName,

@@ -13,7 +13,7 @@ import type { Parameter } from "./parameters.ts";
 import type { ApiRequest } from "./route.ts";
 
 /** The + of an offset arrives as a space unless the client escapes it. */
-const UNESCAPED_PLUS = /^( *\d{4}-[\d-]+[T ]\d\d:[\d:.,]+ ?) (?=\d\d(:?\d\d)?( [A-Z]+)?$)/i;
+const UNESCAPED_PLUS = /^( *\d{4}-[\d-]+[T ]\d\d:[\d:.,]+) (?=\d\d(:?\d\d)?$)/i;
 
 export function timeParameter(description: string): Parameter<string> {
   return {

@@ -4,7 +4,6 @@ import { textToBytes } from "@kvorum/base";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { type Interval, ofKey, ofPrefix } from "@kvorum/feature-kit";
 import {
-  canonicalTime,
   commandLine,
   connectionWords,
   defineRun,
@@ -85,7 +84,7 @@ function readSource({ flags, terminal }: Session): Source {
     throw badArguments("--plan-revision needs --revision or --undo");
   const invalid = (reason: string) => badArguments(`--time ${JSON.stringify(text)} ${reason}`);
   const timeMs = parsePastTime(text, terminal.wallMs(), invalid);
-  return { kind: "time", time: canonicalTime(text), timeMs };
+  return { kind: "time", time: text, timeMs };
 }
 
 async function comparisonOf(revert: Revert, source: Source): Promise<Comparison> {
