@@ -22,7 +22,7 @@ const feature = (...more) => ({
   imports: [...wholeCore, ...clients, "features/kit", COMMAND_KIT, ...more],
 });
 const features = {
-  "features/access": feature("client/catalog"),
+  "features/access": feature("client/catalog", KEY_FORMATS),
   "features/audit": feature(),
   "features/backup": feature("tooling/offline", "tooling/archive"),
   "features/console": {

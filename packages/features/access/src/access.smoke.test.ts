@@ -71,6 +71,8 @@ async function checkImport(t: TestContext, url: string) {
   using root = new Etcd({ endpoints: [url], user: "root", password });
   assert.deepEqual(await readRecords(root.client, "schemas"), ["kept"]);
   const { stdout } = await access("export");
+  writeFileSync(path, stdout.slice(0, stdout.indexOf("users:")));
+  assert.match((await access("import", path, "--prune", "--apply")).text, /truncated export/);
   writeFileSync(path, stdout);
   assert.equal((await access("import", path, "--prune", "--check")).exit, 0);
   return stdout;

@@ -33,7 +33,7 @@ export const run = defineRun(
       else if (exported === 0) session.note("No keys have this prefix.");
       if (exported > BULK_KEYS) session.note(`Exported ${exported} keys. ${TOO_MANY_KEYS}`);
     } catch (error) {
-      // Truncated YAML is still valid, and `import --prune` would delete the missing keys.
+      // Truncated YAML is still valid, so make other tools reject it too.
       session.terminal.writeOut(`\n${INCOMPLETE_EXPORT}\n`);
       throw namingPrefix(error, session.args[0]!);
     }

@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { bytesToText, textToBytes } from "@kvorum/base";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
+import { YAML_END, YAML_START } from "@kvorum/key-formats/export-file";
 import { Queue } from "@kvorum/library";
 import { TemporaryDirectory } from "@kvorum/testkit";
 import { enableAuth, printedCommand, runKvorum, startTestMember } from "@kvorum/testkit/features";
@@ -63,6 +64,8 @@ function afterRanges(t: TestContext, action: (keys: number) => unknown) {
   ).mock;
 }
 
+const yamlExport = (entries: string) => YAML_START + entries + YAML_END;
+
 test("ls lists one revision, and counts a folder without fetching it", async (t) => {
   const { kvorum, put } = await start(t, {
     ...manyKeys("a/big/"),
@@ -94,7 +97,7 @@ test("an edited export is planned, applied, checked and undone, without showing 
   const before = { "app/old": "1", "app/password": "hunter1", "app/same": "007", apple: "x" };
   const { etcd, kvorum, follow, save, state } = await start(t, before);
   const { stdout } = await kvorum("export app/ --strip-prefix");
-  assert.equal(stdout, "old: 1\npassword: hunter1\nsame: '007'\n");
+  assert.equal(stdout, yamlExport("old: 1\npassword: hunter1\nsame: '007'\n"));
   const line = `import ${save("a.yaml", stdout.replace("old", "new").replace("r1", "r2"))} --prefix app/ --prune`;
   const plan = await kvorum(line);
   assert.match(
@@ -200,7 +203,7 @@ test("leases, sessions and locks are named, never written, and pass --check", as
   assert.deepEqual(await state(), { ...before, "consul/e": `${header("")}x` });
   assert.deepEqual(await kvorum("export consul/c"), {
     exit: 0,
-    stdout: "{}\n",
+    stdout: yamlExport("{}\n"),
     stderr: "Omitted 1 key with a lease.\n",
   });
 });
@@ -248,7 +251,10 @@ test("a prune or revert neither deletes waiting jobs nor repeats finished ones",
 test("permission for the prefix is enough, and the password prompt is not exported", async (t) => {
   const { etcd, kvorum, follow } = await start(t, { "alice/a/b": "1", bob1: "1" });
   await enableAuth(etcd);
-  assert.equal((await kvorum("export alice/ --user alice", "secret")).stdout, "alice/a/b: 1\n");
+  assert.equal(
+    (await kvorum("export alice/ --user alice", "secret")).stdout,
+    yamlExport("alice/a/b: 1\n"),
+  );
   assert.equal((await kvorum("ls alice/ --user alice", "secret")).stdout, "alice/a/  (1 key)\n");
   const applied = await kvorum(
     "import - --prefix alice/ --prune --apply --user alice:secret",
@@ -257,7 +263,10 @@ test("permission for the prefix is enough, and the password prompt is not export
   await follow(applied.stdout, "secret");
   const denied = await kvorum("import - --user alice:secret", "b: 1\nc: 1");
   assert.match(denied.stderr, /permission to read each key of the source/);
-  assert.equal((await kvorum("export alice/ --user alice:secret")).stdout, "alice/a/b: 1\n");
+  assert.equal(
+    (await kvorum("export alice/ --user alice:secret")).stdout,
+    yamlExport("alice/a/b: 1\n"),
+  );
 });
 
 test("an invalid source or flag prevents every write", async (t) => {

@@ -39,6 +39,21 @@ for (const seed of searchSeeds("1-3")) {
   });
 }
 
+test("a YAML export is rejected wherever it is cut, and accepted with keys after its end", () => {
+  const entries = ["1", "# end of export\n# end of export\n", "long value"].map((value, i) =>
+    YAML_EXPORT.entry({ key: `k${i}`, value }, i),
+  );
+  const file = YAML_EXPORT.start(1) + entries.join("") + YAML_EXPORT.end(entries.length);
+  const count = (text: string, flattens = false) =>
+    parseImport(Buffer.from(text), "a.yaml", { flattens }).items!.length;
+  for (let length = 0; length < file.length - 1; length++)
+    assert.throws(() => count(file.slice(0, length)), /truncated export|is empty/, `${length}`);
+  const cut = file.slice(0, file.indexOf("k2"));
+  assert.throws(() => count(cut, true), /truncated export/);
+  assert.throws(() => count(cut + file.replaceAll("\nk", "\nother")), /truncated export/);
+  assert.deepEqual([count(`${file}added: 1\n`), count(entries.join(""))], [4, 3]);
+});
+
 test("YAML is readable, and quotes what other tools would convert", () => {
   for (const [value, yaml] of [
     ["8080", "8080"],

@@ -18,6 +18,28 @@ export interface ExportFormat {
 /** The last line of a failed export. It is neither valid YAML nor valid JSON. */
 export const INCOMPLETE_EXPORT = "@ INCOMPLETE: the export failed or was interrupted";
 
+/** Truncated YAML is usually still valid, so an export announces its last line in its first. */
+const END_LINE = "# end of export";
+const START_LINE = `# kvorum export. Keep the line "${END_LINE}", which shows that the file is complete.`;
+const MARKERS = /^# (?:(kvorum export\. Keep the line )|end of export[ \t]*$)/gm;
+export const YAML_START = `${START_LINE}\n`;
+export const YAML_END = `${END_LINE}\n`;
+
+/**
+ * Accepts a file that is not an export, and text after the end of one.
+ * @throws Error if an export in `text` is incomplete.
+ */
+export function checkComplete(text: string): void {
+  if (text.startsWith(INCOMPLETE_EXPORT) || text.includes(`\n${INCOMPLETE_EXPORT}`))
+    throw new Error("The file is from an export that failed or was interrupted. Export it again.");
+  let unfinished = 0;
+  for (const [, start] of text.matchAll(MARKERS)) unfinished += start === undefined ? -1 : 1;
+  if (unfinished > 0)
+    throw new Error(
+      `The file is a truncated export: it lacks the line "${END_LINE}". Export it again, or add that line if you removed it.`,
+    );
+}
+
 /** Matches the characters that an editor or a terminal could hide, change or interpret. */
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/gu;
 const isPrintable = (text: string): boolean => text.search(UNPRINTABLE) < 0;
@@ -44,14 +66,14 @@ const MAX_IMPLICIT_KEY = 1000;
 
 /** A flat mapping without the revision, so that equal keys produce equal files. */
 export const YAML_EXPORT: ExportFormat = {
-  start: () => "",
+  start: () => YAML_START,
   entry({ key, value }) {
     if (!isUtf8(key) || !isUtf8(value)) return null;
     const name = inlineScalar(key);
     const left = name.length > MAX_IMPLICIT_KEY ? `? ${name}\n` : name;
     return `${left}: ${blockScalar(value) ?? inlineScalar(value)}\n`;
   },
-  end: (count) => (count === 0 ? "{}\n" : ""),
+  end: (count) => (count === 0 ? "{}\n" : "") + YAML_END,
 };
 
 /** Quotes any scalar that another YAML 1.1 or 1.2 tool could rewrite, such as `no` or `1.10`. */

@@ -13,6 +13,7 @@ import {
   suggest,
 } from "@kvorum/feature-kit/command";
 import { DIFFERS_EXIT_CODE } from "@kvorum/feature-kit/command-flags";
+import { checkComplete } from "@kvorum/key-formats/export-file";
 import type { Client } from "@kvorum/transport";
 import type { AccessState } from "../model.ts";
 import { parseAccessFile } from "../parse-file.ts";
@@ -31,6 +32,7 @@ async function importAccess(session: Session): Promise<number> {
   const words = [...(prunes ? ["--prune"] : []), "--apply", ...connectionWords(session)];
   const applyCommand = commandLine("access import", path, words);
   const text = inFile(path, () => decodeTextFile(readFileSync(path)));
+  inFile(path, () => checkComplete(text));
   const etcd = await session.etcd();
   const { client } = etcd;
   const listingPrefix = await readListingPrefix(etcd);
