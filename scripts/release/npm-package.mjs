@@ -42,7 +42,8 @@ export function packNpm({ folder, work, repository }) {
     cpSync(join(root, path), join(stage, path), { recursive: true });
   }
   const manifest = readManifest();
-  for (const key of ["workspaces", "scripts", "devDependencies"]) delete manifest[key];
+  for (const key of ["workspaces", "scripts", "devDependencies", "allowScripts"])
+    delete manifest[key];
   manifest.files.push("man");
   manifest.man = writeManPages(join(stage, "man"));
   removeInstallScripts(manifest, stage);
