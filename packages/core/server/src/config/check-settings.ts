@@ -3,8 +3,7 @@
  * docs/spec/etcd-command.md 6.3.
  *
  * The first failing check determines the error. Warnings are interleaved with the checks, so they
- * are passed to a sink as they arise. etcd runs the validation twice and therefore logs each
- * warning twice.
+ * are passed to a sink as they arise.
  */
 
 import { messageOf, quoteText } from "@kvorum/base";

@@ -145,7 +145,11 @@ async function compare(line: GoldenLine): Promise<void> {
       startupFailures.has(error["msg"]) ? { ...error, msg: "discovery failed" } : error,
     );
     assert.ok(result.errors.every((error) => error["msg"] !== "discovery failed"));
-    assert.deepEqual(errors, line.errors);
+    // etcd logs the warnings about its settings twice.
+    const distinct = line.errors && [
+      ...new Map(line.errors.map((one) => [JSON.stringify(one), one])).values(),
+    ];
+    assert.deepEqual(errors, distinct);
     assert.equal(result.exit, line.exit);
     if (line.stdout?.startsWith("etcd Version")) {
       assert.equal(result.stdout.split("\n")[0], line.stdout.split("\n")[0]);
