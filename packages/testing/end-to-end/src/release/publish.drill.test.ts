@@ -285,7 +285,9 @@ describe("npm run release -- publish", { skip: skipWithout(...PROGRAMS) || noChe
       await outputOf("skopeo", `--override-arch=${name}`, ...pull);
       const blob = ({ digest }: { digest: string }) => path(name, digest.replace("sha256:", ""));
       const { config, layers } = JSON.parse(readFileSync(path(name, "manifest.json"), "utf8"));
-      assert.equal(JSON.parse(readFileSync(blob(config), "utf8")).architecture, name);
+      const settings = JSON.parse(readFileSync(blob(config), "utf8"));
+      assert.equal(settings.architecture, name);
+      assert.ok(settings.config.Labels["org.opencontainers.image.source"].endsWith(REPOSITORY));
       if (arch !== process.arch) continue;
       await outputOf("tar", "-xzf", blob(layers[0]), "-C", path(name), "./opt");
       assert.ok((await outputOf(path(name, "opt/kvorum/etcd"), "--version")).includes(version));
@@ -295,6 +297,10 @@ describe("npm run release -- publish", { skip: skipWithout(...PROGRAMS) || noChe
   test("the chart can be pulled, and names the published image", async () => {
     const chart = `oci://${ociRegistry}/owner/charts/kvorum`;
     await outputOf("helm", "pull", "--plain-http", chart, "--version", version, "--untar");
+    assert.match(
+      await outputOf("helm", "show", "chart", path("kvorum")),
+      RegExp(`sources:\\n- .*${REPOSITORY}`),
+    );
     const manifests = await outputOf("helm", "template", "etcd", path("kvorum"));
     const images = new Set(manifests.match(/(?<=\bimage: ).*/g));
     assert.deepEqual([...images], [`"${image()}:${version}"`]);
