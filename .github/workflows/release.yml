@@ -67,10 +67,12 @@ jobs:
     # This runner has skopeo, helm and gh.
     runs-on: ubuntu-24.04
     environment: release
-    timeout-minutes: 30
+    # A rerun can wait for npm's scan of each package.
+    timeout-minutes: 60
     permissions:
       contents: write
       packages: write
+      # npm exchanges this token for its credentials (trusted publishing).
       id-token: write
     steps:
       - uses: actions/checkout@v4
@@ -79,7 +81,6 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 26
-          registry-url: ${{ env.NPM_REGISTRY }}
       - uses: actions/download-artifact@v4
         with:
           name: release
@@ -93,7 +94,6 @@ jobs:
       - name: Publish
         env:
           GH_TOKEN: ${{ github.token }}
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
         run: |
           npm run release -- publish --apply --out release/files \
             --attestation release/files/attestation.sigstore.json \
