@@ -13,10 +13,18 @@ export function makeWithDurableParents(fileSystem: FileSystem, directory: string
     missing.push(path);
   }
   fileSystem.makeDirectory(directory);
+  for (const path of missing) syncParent(fileSystem, path);
+}
+
+/**
+ * Makes the name of a path that the user chose durable. Its parent may allow new entries and still
+ * be impossible to open, like a directory with mode 0333, or a Windows drive's root. The name then
+ * becomes durable with the file system's next journal commit.
+ */
+export function syncParent(fileSystem: FileSystem, path: string): void {
   try {
-    for (const path of missing) fileSystem.syncDirectory(dirname(path));
+    fileSystem.syncDirectory(dirname(path));
   } catch (error) {
-    // The last one existed before, and cannot be synced if it is writable but not readable.
     if (!(error instanceof StorageError && error.code === "unusable")) throw error;
   }
 }

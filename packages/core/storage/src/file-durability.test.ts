@@ -83,13 +83,14 @@ test("openDataDirectory() creates its directories durably", () => {
 });
 
 test("openDataDirectory() tolerates an unreadable ancestor, but no other failure to sync it", (t) => {
-  const openWith = (code: "unusable" | "sync-failed") => {
+  const openWith = (code: "unusable" | "sync-failed", dataPath = "/lib/data") => {
     const fileSystem = new SimulatedDisk().fileSystem();
     t.mock.method(fileSystem, "syncDirectory", (path: string) => {
       if (path === "/") throw new StorageError(code, { action: "sync", path });
     });
-    return openDataDirectory({ fileSystem, path: "/lib/data" });
+    return openDataDirectory({ fileSystem, path: dataPath });
   };
+  assert.equal(openWith("unusable", "/data").path, "/data");
   assert.equal(openWith("unusable").path, "/lib/data");
   assert.throws(() => openWith("sync-failed"), { code: "sync-failed" });
 });

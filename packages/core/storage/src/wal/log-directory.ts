@@ -3,8 +3,7 @@
  * be a mount point or a symbolic link, or its parent may not be writable.
  */
 
-import { dirname } from "node:path";
-import { makeWithDurableParents } from "../durable-parents.ts";
+import { makeWithDurableParents, syncParent } from "../durable-parents.ts";
 import { StorageError } from "../errors.ts";
 import type { FileSystem } from "../file-system.ts";
 
@@ -40,12 +39,7 @@ export function prepareLogDirectory(fileSystem: FileSystem, directory: string): 
       ),
     });
   }
-  try {
-    // Sync the parent even if the directory already existed, because an earlier attempt may have
-    // created the directory and then crashed.
-    fileSystem.syncDirectory(dirname(directory));
-  } catch (error) {
-    const isParentUnreadable = error instanceof StorageError && error.code === "unusable";
-    if (!existed || !isParentUnreadable) throw error;
-  }
+  // Sync the parent even if the directory already existed, because an earlier attempt may have
+  // created the directory and then crashed.
+  syncParent(fileSystem, directory);
 }

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { open, stat, statfs } from "node:fs/promises";
 import { dirname, resolve, sep } from "node:path";
 import type { Clock } from "@kvorum/base";
-import { NodeFileSystem, spoolReserveBytes } from "@kvorum/storage";
+import { NodeFileSystem, spoolReserveBytes, syncParent } from "@kvorum/storage";
 import { RotatingFile, type RotationSettings } from "@kvorum/telemetry";
 import type { Destination } from "./destination.ts";
 
@@ -96,7 +96,7 @@ function createSharedParent({ path, memberDirectories }: LogFileOptions): void {
   if (!isShared || existsSync(directory)) return;
   const fileSystem = new NodeFileSystem();
   fileSystem.makeDirectory(directory);
-  fileSystem.syncDirectory(dirname(directory));
+  syncParent(fileSystem, directory);
 }
 
 async function endsMidLine(path: string): Promise<boolean> {

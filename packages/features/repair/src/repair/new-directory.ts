@@ -15,6 +15,7 @@ import {
   openDataDirectory,
   RESTORED_PART,
   ReadableRecords,
+  syncParent,
 } from "@kvorum/storage";
 import { convertDirectory } from "../recover/conversion.ts";
 import { reporter } from "../recover/long-work.ts";
@@ -95,7 +96,7 @@ export async function writeRepaired<Result>(
       fileSystem.rename({ from: built, to: join(out, "member") });
       fileSystem.syncDirectory(out);
     }
-    fileSystem.syncDirectory(dirname(resolve(out)));
+    syncParent(fileSystem, resolve(out));
     return result;
   } finally {
     directory?.release();

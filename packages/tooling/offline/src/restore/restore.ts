@@ -12,7 +12,7 @@
  * docs/spec/etcdutl.md 3.
  */
 
-import { dirname, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { type Timers, utf8ToBytes } from "@kvorum/base";
 import type { LogFields } from "@kvorum/command-kit";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
@@ -27,6 +27,7 @@ import {
   isVacantLogDirectory,
   RESTORED_PART,
   SnapshotFiles,
+  syncParent,
   Wal,
 } from "@kvorum/storage";
 import {
@@ -165,7 +166,7 @@ export async function restore(database: RestoreSource, options: RestoreOptions):
     syncWayTo(fileSystem, buildingLog, building);
     fileSystem.syncDirectory(snapDirectory);
     fileSystem.syncDirectory(building);
-    fileSystem.syncDirectory(dirname(dataDirectory));
+    syncParent(fileSystem, dataDirectory);
     publish(fileSystem, [...apart, data]);
   } finally {
     fileSystem.removeTree(building);
