@@ -57,12 +57,14 @@ export class PeerReleaseFile {
    *
    * If an open file cannot be replaced, this is the same as `write`. A background sync keeps the
    * file open, so the next update would be lost.
+   *
+   * @returns whether the file was replaced.
    */
-  update(releases: ReadonlyMap<bigint, PeerRelease>): void {
-    this.#replace(releases, !this.#dependencies.fileSystem.rules.canMoveOpenFiles);
+  update(releases: ReadonlyMap<bigint, PeerRelease>): boolean {
+    return this.#replace(releases, !this.#dependencies.fileSystem.rules.canMoveOpenFiles);
   }
 
-  #replace(releases: ReadonlyMap<bigint, PeerRelease>, blocks: boolean): void {
+  #replace(releases: ReadonlyMap<bigint, PeerRelease>, blocks: boolean): boolean {
     const { fileSystem } = this.#dependencies;
     const temporary = `${this.#path}.tmp`;
     const records = [...releases].map(([id, { server, isKvorum }]) => ({
@@ -84,9 +86,11 @@ export class PeerReleaseFile {
       fileSystem.rename({ from: temporary, to: this.#path });
       if (blocks) fileSystem.syncDirectory(this.#directory);
       else this.#syncInBackground();
+      return true;
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
       this.#logFailure(error);
+      return false;
     }
   }
 

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { FakeTime } from "@kvorum/base/testing";
 import type { PeerRelease } from "@kvorum/peer";
-import { MemoryFileSystem } from "@kvorum/storage";
+import { MemoryFileSystem, StorageError } from "@kvorum/storage";
 import { PeerReleaseFile } from "../disk/peer-release-file.ts";
 import { recordLog } from "../testing/fakes.ts";
 import { PeerReleases } from "./peer-releases.ts";
@@ -21,16 +22,18 @@ function setUp({ clusterVersion = "3.7.0", clientUrls = ["http://a"] } = {}) {
     clientUrls,
     isLearner: false,
   }));
+  const time = new FakeTime();
   const start = () =>
     new PeerReleases({
       localId: 1n,
       logger,
+      timers: time,
       members: { list, clusterVersion, isRemoved: () => false },
       transport: { connectedReleaseOf: () => peer.release },
       requests: { versions: async () => ({ server: "3.7.4", cluster: null, storage: null }) },
       file: new PeerReleaseFile("/data", { fileSystem, logger }),
     });
-  return { start, peer, lines, fileSystem };
+  return { start, peer, lines, fileSystem, time };
 }
 
 const summary = (one: PeerReleases) => [one.hasGo, one.mayHaveGo, one.peerWithoutV2];
@@ -49,6 +52,23 @@ test("each connection renews the record, which outlasts the peer's downtime and 
     peer.release = null;
     assert.deepEqual([summary(releases), summary(start())], [expected, expected]);
   }
+});
+
+test("a failed save is retried until the member stops", (t) => {
+  const { start, peer, fileSystem, time } = setUp();
+  const rename = t.mock.method(fileSystem, "rename", () => {
+    throw new StorageError("unusable", { action: "rename", path: "kvorum.peers" });
+  });
+  peer.release = { server: "3.7.1" };
+  const [running, stopped] = [start(), start()];
+  for (const releases of [running, stopped]) releases.connected(2n);
+  peer.release = null;
+  stopped.stop();
+  time.advance(5000);
+  assert.equal(rename.mock.callCount(), 3);
+  rename.mock.restore();
+  time.advance(5000);
+  assert.deepEqual([start().hasGo, time.waitingCount], [true, 0]);
 });
 
 test("a version request renews the record", async () => {

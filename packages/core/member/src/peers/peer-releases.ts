@@ -6,7 +6,7 @@
  * member proposes, and peer-gate.ts checks what it sends. docs/decisions/0016-peer-releases.md.
  */
 
-import { isNewerVersion, missingGoFixes } from "@kvorum/base";
+import { isNewerVersion, missingGoFixes, type TimerHandle, type Timers } from "@kvorum/base";
 import type { PeerRelease, PeerRequests, PeerTransport } from "@kvorum/peer";
 import { type Member, type Members, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
@@ -14,6 +14,7 @@ import { CLUSTER_VERSION } from "../common/member-options.ts";
 import type { PeerReleaseFile } from "../disk/peer-release-file.ts";
 
 const QUERY_TIMEOUT_MS = 1000;
+const SAVE_RETRY_MS = 5000;
 /** The cluster version until every member's version is known. */
 const PLACEHOLDER_VERSION = "3.0.0";
 
@@ -24,6 +25,7 @@ export interface PeerReleasesOptions {
   readonly requests: Pick<PeerRequests, "versions">;
   readonly file: Pick<PeerReleaseFile, "read" | "update">;
   readonly logger: Pick<Logger, "warn">;
+  readonly timers: Timers;
 }
 
 /** Whether a release can apply v2 API requests and load v2 keys from a snapshot. */
@@ -36,6 +38,7 @@ export class PeerReleases {
   readonly #recorded: Map<bigint, PeerRelease>;
   /** The peers that have been identified since startup. */
   readonly #identified = new Set<bigint>();
+  #retry: TimerHandle | null = null;
 
   constructor(options: PeerReleasesOptions) {
     this.#options = options;
@@ -135,7 +138,7 @@ export class PeerReleases {
 
   #record(id: bigint, release: PeerRelease): void {
     const { server, isKvorum = false } = release;
-    const { file, logger, members } = this.#options;
+    const { logger, members } = this.#options;
     const last = this.#recorded.get(id);
     const isSame = last?.server === server && last.isKvorum === isKvorum;
     if (isSame && this.#identified.has(id)) return;
@@ -153,7 +156,20 @@ export class PeerReleases {
     for (const other of this.#recorded.keys()) {
       if (members.isRemoved(other)) this.#recorded.delete(other);
     }
-    file.update(this.#recorded);
+    this.#save();
+  }
+
+  /** On Windows, a save fails while another program has the file open. */
+  #save(): void {
+    this.#retry?.cancel();
+    const { file, timers } = this.#options;
+    this.#retry = file.update(this.#recorded)
+      ? null
+      : timers.after(SAVE_RETRY_MS, () => this.#save());
+  }
+
+  stop(): void {
+    this.#retry?.cancel();
   }
 }
 

@@ -82,6 +82,7 @@ export function createPeers(context: MemberContext, log: LogParts, observers: Pe
     requests: environment.peerRequests,
     file: new PeerReleaseFile(disk.directory.path, environment),
   });
+  stops.tasks.use(releases);
   const gate = stops.tasks.use(
     new PeerGate({ ...context, transport, receiver, releases, members }),
   );
