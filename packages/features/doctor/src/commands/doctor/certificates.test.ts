@@ -55,6 +55,7 @@ test("an old CA is examined only while it verifies a certificate in use", () => 
     [[pki.leaf(intermediate), intermediate, crossSigned], [old, next], []],
     [[pki.leaf(crossSigned), crossSigned], [expiring, next], []],
     [[pki.leaf(expiring)], [expiring, next], [2]],
+    [[pki.leaf(intermediate)], [intermediate, old, next], [2]],
     [[pki.leaf(old)], [old], []],
     [[old], [old, next], []],
   ] as const) {
