@@ -17,15 +17,23 @@ export function takesBodyParameters(route: Route): boolean {
  * @throws Problem BadRequest if a field is invalid, contradicts the URL or is rejected by the route.
  */
 export function withBodyParameters(route: Route, queryString: string, body: Buffer): string {
-  const { query: declared, rejectsInBody = [] } = route;
+  const { query: declared, rejectsInBody = [], synonymsInBody = {} } = route;
   const isStrict = rejectsInBody === "unknown";
   const given = new Map<string, string[]>();
-  const names = [...Object.keys(declared), ...(isStrict ? [] : rejectsInBody)];
+  const names = [
+    ...Object.keys({ ...declared, ...synonymsInBody }),
+    ...(isStrict ? [] : rejectsInBody),
+  ];
   const spelled = new Map(names.map((name) => [name.toLowerCase(), name]));
   for (const [field, value] of bodyFields(body, names)) {
     if (value === null) continue;
     // Go and .NET capitalize field names. A deletion rejects them like all other content.
-    const name = isStrict ? field : (spelled.get(field.toLowerCase()) ?? field);
+    let name = isStrict ? field : (spelled.get(field.toLowerCase()) ?? field);
+    if (Object.hasOwn(synonymsInBody, name)) {
+      name = synonymsInBody[name]!;
+      const choices = declared[name]!.schema["enum"] as readonly unknown[];
+      if (!choices.includes(Buffer.isBuffer(value) ? value.toString() : value)) continue;
+    }
     if (Object.hasOwn(declared, name)) {
       const parameter = declared[name]!;
       if (isUnset(value, parameter, isStrict)) continue;

@@ -87,6 +87,14 @@ test("the body may hold the variable that replaces the end of the path", () => {
   assert.throws(() => match.bind(Buffer.alloc(0)), /the key is missing or empty/);
 });
 
+test("a synonym counts as its parameter only if it has one of that parameter's values", () => {
+  const state = parameter.choice("", "passing", "critical");
+  const options = { query: { state }, synonymsInBody: { status: "state" } };
+  assert.equal(bind('{"Status":"critical"}', "", options), "state=critical");
+  assert.equal(bind('{"status":"UP"}', "", options), "");
+  assert.throws(() => bind("status=critical", "state=passing", options), /different values/);
+});
+
 test("the case of a field's name is ignored, except in a deletion", () => {
   assert.equal(bind('{"TTL":5,"DryRun":true}'), "ttl=5&dryRun=true");
   assert.throws(() => bind("Ttl=6", "ttl=5"), /ttl has different values/);
