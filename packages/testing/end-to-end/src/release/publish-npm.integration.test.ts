@@ -54,7 +54,7 @@ test("an upload that the registry is scanning counts once it shows the same cont
 test("an upload that the registry is scanning fails if it shows other content", (t) =>
   assert.rejects(
     uploadDuringScan(t, (upload) =>
-      JSON.parse(JSON.stringify(upload).replace("sha512-", "sha512-A")),
+      JSON.parse(JSON.stringify(upload).replaceAll("sha512-", "sha512-A")),
     ),
     /already published with other content/,
   ));
