@@ -11,7 +11,17 @@ export const THRESHOLDS: readonly V8Flag[] = [
   { name: "minimum-invocations-after-ic-update", value: 100, defaultValue: 500 },
 ];
 
-/** On a busy host, early compilations queue up and hold up to 85 MiB, which a smaller limit lacks. */
+/**
+ * V8's thread frees a finished compilation only when no other is queued, so the backlog at the start
+ * of a load would hold up to 100 MB. The main thread frees it immediately.
+ */
+export const EAGER_RELEASE: V8Flag = {
+  name: "maglev-destroy-on-background",
+  value: false,
+  defaultValue: true,
+};
+
+/** On a busy host, early compilations queue up and hold memory, which a smaller limit lacks. */
 const MIN_LIMIT_BYTES = 384 << 20;
 
 /**
@@ -19,8 +29,9 @@ const MIN_LIMIT_BYTES = 384 << 20;
  * need to profile them for long.
  */
 export function optimizeEarly(v8: V8Flags): void {
-  if (processMemoryLimit() < MIN_LIMIT_BYTES) return;
   setTimeout(() => {
+    v8.set(EAGER_RELEASE);
+    if (processMemoryLimit() < MIN_LIMIT_BYTES) return;
     for (const flag of THRESHOLDS) v8.set(flag);
   }).unref();
 }

@@ -20,7 +20,7 @@ test("only a small heap is collected early, and only under a light load is it sh
   const light = { isHeavy: false, limitBytes: 4096 * MIB, liveBytes: 20 * MIB, grownBytes: 0 };
   const changed = (state: object) =>
     heapFlags({ ...light, elapsedMs: 0, youngBytes: 4 * MIB, ...state })
-      .slice(1)
+      .slice(2)
       .filter(({ value, defaultValue }) => value !== defaultValue)
       .map(({ name }) => name.split("-")[0]);
   assert.deepEqual(changed({ youngBytes: 2 * MIB }), []);
@@ -31,9 +31,23 @@ test("only a small heap is collected early, and only under a light load is it sh
   const heavy = { ...afterBurst, isHeavy: true };
   assert.deepEqual(changed({ ...heavy, youngBytes: 16 * MIB }), []);
   assert.deepEqual(changed(heavy), ["semi"]);
-  assert.deepEqual(changed({ ...heavy, liveBytes: 64 * MIB }), []);
+  assert.deepEqual(changed({ ...heavy, liveBytes: 64 * MIB }), ["semi"]);
   assert.deepEqual(changed({ ...heavy, elapsedMs: 5000 }), ["semi", "incremental"]);
   assert.deepEqual(changed({ ...afterBurst, liveBytes: 500 * MIB }), []);
+});
+
+test("only a large heap may allocate objects directly in the old generation", () => {
+  const state = {
+    isHeavy: true,
+    limitBytes: 4096 * MIB,
+    grownBytes: 0,
+    elapsedMs: 0,
+    youngBytes: 0,
+  };
+  const pretenures = (liveBytes: number) =>
+    heapFlags({ ...state, liveBytes }).find(({ name }) => name.endsWith("pretenuring"))!.value;
+  assert.equal(pretenures(20 * MIB), false);
+  assert.equal(pretenures(500 * MIB), true);
 });
 
 /** Runs `body` after `fitHeapToLoad`, and returns the percentages that were set. */

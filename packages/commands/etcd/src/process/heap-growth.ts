@@ -27,7 +27,7 @@ const MIN_PERCENT = 50;
 const EARLY_GROWTH_SHARE = 0.4;
 /** The size of the young generation under a light load. V8 counts both of its halves. */
 const LIGHT_YOUNG_BYTES = 4 * MIB;
-/** Under a heavy load, it grows to this size or to that of the live heap. More has no measurable benefit. */
+/** Under a heavy load, it grows to this size. More has no measurable benefit. */
 const HEAVY_YOUNG_BYTES = 32 * MIB;
 /**
  * Under a heavy load, an early collection also waits this long for each MiB of the live heap, so that
@@ -65,10 +65,12 @@ export function heapFlags(state: HeapState): V8Flag[] {
   const mayCollect = !isHeavy || elapsedMs > (HEAVY_INTERVAL_MS_PER_MIB * liveBytes) / MIB;
   const mustCollect =
     mustShrink || (isSmall && mayCollect && grownBytes > EARLY_GROWTH_SHARE * liveBytes);
-  const wantedYoungBytes = isHeavy ? Math.max(HEAVY_YOUNG_BYTES, liveBytes) : LIGHT_YOUNG_BYTES;
+  const wantedYoungBytes = isHeavy ? HEAVY_YOUNG_BYTES : LIGHT_YOUNG_BYTES;
   const mayGrow = !isSmall || youngBytes < 0.75 * wantedYoungBytes;
   return [
     { name: GROWTH_FLAG, value: percent, defaultValue: AUTOMATIC },
+    // After one burst of long requests, V8 would allocate all later ones in the old generation.
+    { name: "allocation-site-pretenuring", value: !isSmall, defaultValue: true },
     { name: "semi-space-growth-factor", value: mayGrow ? 2 : 1, defaultValue: 2 },
     // Incremental marking starts once 1 % of the allowed growth has been used.
     { name: "incremental-marking-soft-trigger", value: mustCollect ? 1 : 0, defaultValue: 0 },
