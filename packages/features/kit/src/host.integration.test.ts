@@ -5,7 +5,9 @@ import { Mutex } from "@kvorum/library";
 import { GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
 import { type Extension, type ExtensionHost, flag } from "@kvorum/server/extension";
 import { decide, enableAuth, startTestMember } from "@kvorum/testkit/features";
-import { localClient } from "./local-client/local-client.ts";
+import { Calls } from "./calls/calls.ts";
+import { clientOfCaller, localClient } from "./local-client/local-client.ts";
+import { Problem } from "./problems.ts";
 
 function extension(start: (host: ExtensionHost) => void, name = "probe"): Extension {
   return { name, flags: {}, isEnabled: () => true, load: async () => ({ start }) };
@@ -258,4 +260,23 @@ test("an admin call exchanges JSON, reports errors and requires the root role", 
   const system = localClient(host, "system");
   t.after(() => system.close());
   assert.equal(await echo(system, "1"), '{"request":1}');
+});
+
+test("a local client is closed at shutdown, or when its request is canceled", async (t) => {
+  const { host } = await startWithHost(t);
+  const stop = new AbortController();
+  const stoppable = { ...host, stopping: stop.signal };
+  const [canceled, running] = [0, 1].map(() => new Calls(stoppable, { identity: "system" }));
+  const clients = [
+    clientOfCaller(canceled!),
+    clientOfCaller(running!),
+    localClient(stoppable, "system"),
+  ];
+  const closed = () => clients.map(({ client }) => client.closing.aborted);
+  canceled!.cancel(new Problem("Canceled"));
+  assert.deepEqual(closed(), [true, false, false]);
+  await assert.rejects(clientOfCaller(canceled!).get("a"), /closing/);
+  stop.abort();
+  assert.deepEqual(closed(), [true, true, true]);
+  await assert.rejects(localClient(stoppable, "system").get("a"), /closing/);
 });

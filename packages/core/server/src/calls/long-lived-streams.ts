@@ -14,13 +14,15 @@ export const SWEEP_INTERVAL_MS = 5000;
 /** Minimum number of tracked streams at which adding a stream can trigger an early sweep. */
 const MIN_SWEPT = 64;
 
-interface StreamHooks {
+interface TrackedStream {
+  readonly call: StreamCall;
   readonly ended: () => void;
   readonly prepare: (() => void) | undefined;
 }
 
 export class LongLivedStreams {
-  readonly #open = new Map<StreamCall, StreamHooks>();
+  /** The obsolete tables of a `Map` would keep closed streams alive; see `SequenceMap`. */
+  #open: TrackedStream[] = [];
   readonly #timers: Timers;
   #timer: TimerHandle | null = null;
   #sweepAt = MIN_SWEPT;
@@ -33,7 +35,7 @@ export class LongLivedStreams {
 
   /** The number of tracked streams, including closed ones that have not been swept yet. */
   get size(): number {
-    return this.#open.size;
+    return this.#open.length;
   }
 
   /**
@@ -42,11 +44,11 @@ export class LongLivedStreams {
    */
   add(call: StreamCall, ended: () => void, prepare?: () => void): void {
     if (this.#isStopped) {
-      end(call, { ended, prepare });
+      end({ call, ended, prepare });
       return;
     }
-    if (this.#open.size >= this.#sweepAt) this.#sweep();
-    this.#open.set(call, { ended, prepare });
+    if (this.#open.length >= this.#sweepAt) this.#sweep();
+    this.#open.push({ call, ended, prepare });
     this.#arm();
   }
 
@@ -54,8 +56,8 @@ export class LongLivedStreams {
   stop(): void {
     this.#isStopped = true;
     this.close();
-    for (const [call, hooks] of this.#open) if (call.isOpen) end(call, hooks);
-    this.#open.clear();
+    for (const stream of this.#open) if (stream.call.isOpen) end(stream);
+    this.#open = [];
   }
 
   /** Stops the sweep timer and leaves the streams open. */
@@ -70,7 +72,7 @@ export class LongLivedStreams {
     this.#timer ??= this.#timers.after(SWEEP_INTERVAL_MS, () => {
       this.#timer = null;
       this.#sweep();
-      if (this.#open.size > 0) this.#arm();
+      if (this.#open.length > 0) this.#arm();
     });
   }
 
@@ -79,12 +81,12 @@ export class LongLivedStreams {
    * tracked streams has doubled.
    */
   #sweep(): void {
-    for (const call of this.#open.keys()) if (!call.isOpen) this.#open.delete(call);
-    this.#sweepAt = Math.max(MIN_SWEPT, 2 * this.#open.size);
+    this.#open = this.#open.filter(({ call }) => call.isOpen);
+    this.#sweepAt = Math.max(MIN_SWEPT, 2 * this.#open.length);
   }
 }
 
-function end(call: StreamCall, { ended, prepare }: StreamHooks): void {
+function end({ call, ended, prepare }: TrackedStream): void {
   prepare?.();
   const { status, message } = new RequestError("Stopped");
   call.fail(status, message);

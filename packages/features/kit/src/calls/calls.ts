@@ -43,7 +43,7 @@ export class Calls {
   receivedBytes = 0;
   readonly #open = new Set<LocalStream>();
   #canceled: Problem | null = null;
-  #derived: Calls[] | null = null;
+  #listeners: ((reason: Problem) => void)[] | null = null;
   #abort: AbortController | null = null;
 
   constructor(host: ExtensionHost, caller: Caller) {
@@ -59,8 +59,7 @@ export class Calls {
   /** Returns a `Calls` object with another identity. It is canceled together with this one. */
   withIdentity(identity: Identity): Calls {
     const calls = this.detached(identity);
-    calls.#canceled = this.#canceled;
-    (this.#derived ??= []).push(calls);
+    this.onCancel((reason) => calls.cancel(reason));
     return calls;
   }
 
@@ -136,7 +135,13 @@ export class Calls {
     this.#canceled ??= reason;
     this.#abort?.abort();
     for (const stream of this.#open) stream.cancel("canceled");
-    for (const calls of this.#derived ?? []) calls.cancel(reason);
+    for (const listener of this.#listeners ?? []) listener(reason);
+  }
+
+  /** Calls `listener` on `cancel`, or immediately if that has happened. It is cheaper than `signal`. */
+  onCancel(listener: (reason: Problem) => void): void {
+    if (this.#canceled !== null) listener(this.#canceled);
+    else (this.#listeners ??= []).push(listener);
   }
 
   /** Aborted by `cancel`. */

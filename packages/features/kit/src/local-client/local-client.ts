@@ -1,6 +1,6 @@
 /** The public client library, connected to the local member without a socket. */
 
-import { onAbortUntil } from "@kvorum/base/system";
+import { SequenceMap } from "@kvorum/base";
 import { Etcd } from "@kvorum/library";
 import type { ExtensionHost, Identity, LocalCaller } from "@kvorum/server/extension";
 import { Client, type Credentials } from "@kvorum/transport";
@@ -22,37 +22,62 @@ type Host = Pick<ExtensionHost, "clock" | "openCall" | "ready" | "stopping" | "t
  */
 export function localClient(host: Host, caller: Identity | Credentials): Etcd {
   const hasCredentials = typeof caller === "object" && "kind" in caller;
-  return hasCredentials
-    ? createClient(host, {}, caller)
-    : createClient(host, { identity: caller }, null);
+  return new Etcd(
+    hasCredentials
+      ? new LocalClient(host, {}, caller)
+      : new LocalClient(host, { identity: caller }, null),
+  );
 }
 
 /**
  * Like `localClient`, but acts as the sender of an HTTP request. Interceptors see the sender's
  * address and headers. The client is also closed when the request is canceled.
  */
-export function clientOfCaller({ host, caller, signal }: Calls): Etcd {
-  const etcd = createClient(host, caller, null);
-  closeOnAbort(etcd.client, signal);
-  return etcd;
-}
-
-function createClient(host: Host, caller: LocalCaller, credentials: Credentials | null): Etcd {
-  const client = new Client({
-    endpoints: ["localhost:0"],
-    connect: async () => {
-      await host.ready;
-      return new LocalChannel(host, caller);
-    },
-    credentials,
-    callTimeoutMs: CALL_TIMEOUT_MS,
-    clock: host.clock,
-    timers: host.timers,
-  });
-  closeOnAbort(client, host.stopping);
+export function clientOfCaller(calls: Calls): Etcd {
+  const client = new LocalClient(calls.host, calls.caller, null);
+  calls.onCancel(() => client.close());
   return new Etcd(client);
 }
 
-function closeOnAbort(client: Pick<Client, "close" | "closing">, signal: AbortSignal): void {
-  onAbortUntil(signal, client.closing, () => client.close());
+/**
+ * The open clients of each shutdown signal. They share one listener, because a removed listener
+ * still references the next one, which would keep every request alive until a full garbage collection.
+ */
+const openClients = new WeakMap<AbortSignal, SequenceMap<Client>>();
+let nextId = 0;
+
+function closedOnAbort(signal: AbortSignal): SequenceMap<Client> {
+  const clients = new SequenceMap<Client>();
+  signal.addEventListener("abort", () => {
+    for (const client of clients.values()) client.close();
+  });
+  return clients;
+}
+
+class LocalClient extends Client {
+  readonly #id = nextId++;
+  readonly #open: SequenceMap<Client>;
+
+  constructor(host: Host, caller: LocalCaller, credentials: Credentials | null) {
+    const connect = async () => {
+      await host.ready;
+      return new LocalChannel(host, caller);
+    };
+    super({
+      endpoints: ["localhost:0"],
+      connect,
+      credentials,
+      callTimeoutMs: CALL_TIMEOUT_MS,
+      clock: host.clock,
+      timers: host.timers,
+    });
+    this.#open = openClients.getOrInsertComputed(host.stopping, closedOnAbort);
+    this.#open.set(this.#id, this);
+    if (host.stopping.aborted) this.close();
+  }
+
+  override close(): void {
+    this.#open.take(this.#id);
+    super.close();
+  }
 }
