@@ -1,7 +1,22 @@
+interface Link {
+  older: Link;
+  newer: Link;
+}
+
+interface Entry<Value> extends Link {
+  readonly key: string;
+  readonly value: Value;
+  readonly bytes: number;
+}
+
 /** A map that evicts the least recently used entries if it has too many, or they are too large. */
 export class BoundedMap<Value> {
-  /** Least recently used first. */
-  readonly #entries = new Map<string, { readonly value: Value; readonly bytes: number }>();
+  readonly #entries = new Map<string, Entry<Value>>();
+  /**
+   * Joins both ends of a list in the order of use. A `Map` cannot keep that order: reinserting the
+   * same key again and again takes time proportional to the map's size.
+   */
+  readonly #ends = {} as Link;
   readonly #maxCount: number;
   readonly #maxBytes: number;
   #bytes = 0;
@@ -9,14 +24,15 @@ export class BoundedMap<Value> {
   constructor(maxCount: number, maxBytes: number) {
     this.#maxCount = maxCount;
     this.#maxBytes = maxBytes;
+    this.#ends.older = this.#ends.newer = this.#ends;
   }
 
   /** Also marks the entry as the most recently used. */
   get(key: string): Value | undefined {
     const entry = this.#entries.get(key);
     if (entry === undefined) return undefined;
-    this.#entries.delete(key);
-    this.#entries.set(key, entry);
+    unlink(entry);
+    this.#append(entry);
     return entry.value;
   }
 
@@ -24,14 +40,32 @@ export class BoundedMap<Value> {
   set(key: string, value: Value, bytes: number): void {
     this.delete(key);
     if (bytes > this.#maxBytes) return;
-    this.#entries.set(key, { value, bytes });
+    const entry = { key, value, bytes, older: this.#ends, newer: this.#ends };
+    this.#entries.set(key, entry);
+    this.#append(entry);
     this.#bytes += bytes;
     while (this.#entries.size > this.#maxCount || this.#bytes > this.#maxBytes)
-      this.delete(this.#entries.keys().next().value!);
+      this.delete((this.#ends.newer as Entry<Value>).key);
   }
 
   delete(key: string): void {
-    this.#bytes -= this.#entries.get(key)?.bytes ?? 0;
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return;
+    unlink(entry);
+    this.#bytes -= entry.bytes;
     this.#entries.delete(key);
   }
+
+  #append(entry: Link): void {
+    entry.older = this.#ends.older;
+    entry.newer = this.#ends;
+    entry.older.newer = this.#ends.older = entry;
+  }
+}
+
+/** Also clears the links, so that a removed entry does not keep its neighbors alive. */
+function unlink(entry: Link): void {
+  entry.older.newer = entry.newer;
+  entry.newer.older = entry.older;
+  entry.older = entry.newer = entry;
 }
