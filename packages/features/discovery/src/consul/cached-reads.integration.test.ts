@@ -104,6 +104,9 @@ for (const seed of testSeeds("1-1")) {
           listed.map(({ ID }) => ID),
           [...sessions].sort(),
         );
+        const ofNode = await read(`session/node/127.0.0.1?${ROOT}`);
+        assert.equal((await read(`session/list?${ROOT}`)).text, ofNode.text);
+        assert.deepEqual((await read("session/list?token=alice:secret")).json, []);
         // A new filter that every element passes is not in the cache.
         const filter = encodeURIComponent(`Service != "round${round}"`);
         for (const token of [ROOT, "token=alice:secret"]) {

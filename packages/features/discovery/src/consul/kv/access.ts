@@ -42,6 +42,10 @@ export class KvAccess {
     );
   }
 
+  get isUnrestricted(): boolean {
+    return this.#permitted === null;
+  }
+
   /** A session that was created while auth was off has no owner, and stays usable. */
   owns({ owner }: Pick<Session, "owner">): boolean {
     return (

@@ -12,6 +12,7 @@ import { catchUp } from "../../member/api/visible-catalog.ts";
 import { httpError } from "../errors.ts";
 import { type BlockingQueries, untilNotified } from "../http/blocking.ts";
 import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";
+import { replyBodyOf, type SharedBody, shareBody } from "../http/shared-body.ts";
 import { KvAccess, preauthorized } from "../kv/access.ts";
 import { Snapshot } from "../kv/snapshot.ts";
 import { MAX_AGENT_BODY_BYTES, MAX_SESSIONS, SESSION_TTL_FACTOR } from "../limits.ts";
@@ -188,11 +189,20 @@ export class SessionRoutes {
           () => table.revision > state.index,
         ),
     });
-    const job = joinJson(select(), (session) => (access.owns(session) ? [jsonOf(session)] : []));
-    const list = await budget.withPageSlot(() => calls.host.runSliced(job));
-    return { status: 200, body: `[${list}]`, index };
+    const sessions = select();
+    const render = async (): Promise<SharedBody> => {
+      const job = joinJson(sessions, (session) => (access.owns(session) ? [jsonOf(session)] : []));
+      return shareBody(`[${await budget.withPageSlot(() => calls.host.runSliced(job))}]`);
+    };
+    const isWhole = access.isUnrestricted && sessions.length === table.size;
+    const body = (isWhole && wholeLists.get(sessions)) || (await render());
+    if (isWhole) wholeLists.set(sessions, body);
+    return { status: 200, body: replyBodyOf(body, query), index };
   }
 }
+
+/** A change of any session replaces the table's sorted array. */
+const wholeLists = new WeakMap<readonly StoredSession[], SharedBody>();
 
 /** A change of a session replaces its object. */
 const sessionTexts = new WeakMap<StoredSession, string>();
