@@ -161,3 +161,16 @@ test("a transaction can replace a tree with 100 keys in one revision", async (t)
   );
   assert.equal(await etcd.get("consul/u"), "old");
 });
+
+test("destroying a session removes its key, its lease and its lock, with or without a TTL", async (t) => {
+  const member = await startWithConsul(t);
+  const { etcd, ok } = member;
+  for (const body of [{ TTL: "1h" }, {}]) {
+    const session = await create(member, body);
+    assert.equal(await acquire(member, "a", session), true);
+    await ok(`PUT session/destroy/${session}`);
+    assert.equal(await etcd.count({ prefix: "kvorum/consul/" }), 0);
+    assert.deepEqual(await etcd.leases(), []);
+    assert.equal((await ok("GET kv/a")).json[0].Session, undefined);
+  }
+});

@@ -96,12 +96,13 @@ export class SessionReaper {
 
   async #destroy(id: string, sender?: Caller["sender"]): Promise<void> {
     const key = sessionKey(id);
-    const stored = new Snapshot(this.#calls).read(key);
-    if (stored !== null)
-      await new Calls(this.#host, { identity: "system", sender }).call(kv.deleteRange, { key });
+    const calls = new Calls(this.#host, { identity: "system", sender });
+    const read = () => new Snapshot(calls).read(key);
+    // Revoking the lease also deletes the key.
+    const lease = read()?.lease ?? 0n;
+    if (lease !== 0n) await revoke(calls, lease);
+    if (read() !== null) await calls.call(kv.deleteRange, { key });
     while (await this.#releaseNext(id));
-    // Deleting the key first keeps this method idempotent. The lease would also expire by itself.
-    if (stored !== null && stored.lease !== 0n) await this.#revoke(stored.lease);
   }
 
   #onChange(id: string): void {
@@ -198,12 +199,12 @@ export class SessionReaper {
     await this.#calls.call(kv.txn, { compare, success });
     return true;
   }
+}
 
-  async #revoke(ID: bigint): Promise<void> {
-    try {
-      await this.#calls.call(leases.revoke, { ID });
-    } catch (error) {
-      if (!isProblem(error, "LeaseNotFound")) throw error;
-    }
+async function revoke(calls: Calls, ID: bigint): Promise<void> {
+  try {
+    await calls.call(leases.revoke, { ID });
+  } catch (error) {
+    if (!isProblem(error, "LeaseNotFound")) throw error;
   }
 }
