@@ -29,6 +29,8 @@ const CHECKER_POLL_MS = 100;
 /**
  * Fails if the instance needs a checker and none appears. The instance would otherwise silently stay
  * unlisted. Returns the checkers that the caller may read.
+ *
+ * @param known - the checkers in a member's view. If they are sufficient, they are returned without a read.
  */
 export async function requireChecker(
   store: Store<string>,
@@ -36,6 +38,7 @@ export async function requireChecker(
   name: InstanceName,
   definition: Definition,
   options: CallOptions,
+  known: readonly CheckerRecord[] = [],
 ): Promise<readonly CheckerRecord[]> {
   const needsChecker =
     !definition.isCheckedByAgent && definition.checks.some(({ type }) => type !== "static");
@@ -48,6 +51,8 @@ export async function requireChecker(
   const stored = { ...definition, checks: splitSecrets(definition.checks, []).checks };
   const isChecked = (all: readonly CheckerRecord[]) =>
     !needsChecker || all.some((one) => canCheck(one, name, stored));
+  if (known.length > 0 && known.every((one) => one.prefix === prefix) && isChecked(known))
+    return known;
   const checkers = await waitForCheckers(store, isChecked, options);
   if (checkers === null || definition.isCheckedByAgent) return checkers ?? [];
   const other = checkers.find((one) => one.prefix !== prefix);

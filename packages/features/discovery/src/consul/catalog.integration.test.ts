@@ -381,3 +381,72 @@ test("a watcher is woken if it may have seen a state that this member skipped", 
   stop.abort();
   await Promise.all(waiting);
 });
+
+const externalService = (Node: string, Status: string) => ({
+  Node,
+  Address: "10.0.0.1",
+  Service: { Service: "web", Port: 80 },
+  Check: { Name: "alive", ServiceID: "web", Status },
+});
+
+test("a new node and its service are written in one revision, and so are their deletions", async (t) => {
+  const { etcd, ok, server } = await startWithChecker(t);
+  const { store } = server.member;
+  await ok("GET catalog/nodes");
+  const { revision } = store;
+  await ok("PUT catalog/register", { body: externalService("a", "passing") });
+  await ok("PUT catalog/register", { body: externalService("b", "critical") });
+  await ok("PUT agent/service/register", { body: { Name: "db", Check: { TTL: "1h" } } });
+  assert.deepEqual(checks(await ok("GET health/service/web")), ["alive passing", "alive critical"]);
+  const stored = await etcd.getAll({ prefix: "" }, { minRevision: revision + 1 });
+  assert.deepEqual(
+    stored.map((one) => `${one.key.replace("kvorum/catalog/", "")} ${one.revision - revision}`),
+    [
+      "nodes/a 1",
+      "nodes/b 2",
+      "services/db/db@127.0.0.1/definition 3",
+      "services/db/db@127.0.0.1/health 3",
+      "services/web/web@a/definition 1",
+      "services/web/web@a/health 1",
+      "services/web/web@b/definition 2",
+      "services/web/web@b/health 2",
+      "services/web/web@a 1",
+    ],
+  );
+  await ok("PUT catalog/deregister", { body: { Node: "a" } });
+  assert.deepEqual(addresses(await ok("GET health/service/web")), ["web 10.0.0.1:80"]);
+  assert.equal(await etcd.get("kvorum/catalog/nodes/a"), null);
+  assert.equal(store.revision, revision + 4);
+});
+
+test("without a checker, a new service on a critical node is not listed", async (t) => {
+  const { etcd, ok } = await startWithConsul(t);
+  const Check = { Name: "disk", Status: "critical" };
+  await ok("PUT catalog/register", { body: { Node: "a", Address: "10.0.0.1", Check } });
+  for (const node of ["a", "b"])
+    await ok("PUT catalog/register", { body: externalService(node, "passing") });
+  const listed = await etcd.getAll({ prefix: "services/" });
+  assert.deepEqual(
+    listed.map(({ key }) => key),
+    ["services/web/web@b"],
+  );
+});
+
+test("a long result is the same when it is read again or indented, and keeps its index", async (t) => {
+  const { ok, register } = await startWithConsul(t);
+  const NodeMeta = { note: "é".repeat(400) };
+  for (let i = 0; i < 40; i++)
+    await ok("PUT catalog/register", { body: { Node: `n${i}`, Address: "10.0.0.1", NodeMeta } });
+  const nodes = await ok("GET catalog/nodes");
+  assert.ok(nodes.text.length > 16 << 10);
+  assert.deepEqual(nodes.json[39].Meta, NodeMeta);
+  const pretty = await ok("GET catalog/nodes?pretty");
+  assert.equal(pretty.text, `${JSON.stringify(nodes.json, null, 4)}\n`);
+  await ok("PUT catalog/register", {
+    body: { Node: "n0", SkipNodeUpdate: true, Service: { Service: "web" } },
+  });
+  const again = await ok("GET catalog/nodes");
+  assert.deepEqual([again.text, again.index], [nodes.text, nodes.index]);
+  await register({ Name: "db" });
+  assert.ok((await ok("GET catalog/nodes")).index > nodes.index);
+});

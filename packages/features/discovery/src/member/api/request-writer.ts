@@ -19,6 +19,7 @@ export class RequestWriter {
     this.etcd = clientOfCaller(calls);
     this.writer = new CatalogWriter(this.etcd, view.layout.prefix, {
       system,
+      checkers: () => Array.from(view.checkers.values(), ({ value }) => value),
       freeSpace: () => view.freeSpace(),
       async hasOmitted(name) {
         if (Object.keys(view.freeSpace()).length === 0) return false;

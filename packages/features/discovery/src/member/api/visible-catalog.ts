@@ -96,6 +96,11 @@ export class VisibleCatalog {
     return new VisibleCatalog(view, () => false);
   }
 
+  /** Whether this catalog has every stored key, whatever the view's limits and the caller's permissions. */
+  get hasAllKeys(): boolean {
+    return this.canRead === ANY_KEY && !this.view.isIncomplete && !this.view.isLoading;
+  }
+
   /** Returns a copy that takes the state of the local nodes from a snapshot. */
   withNodes(nodes: ReadonlyMap<string, NodeFacts>): VisibleCatalog {
     return new VisibleCatalog(
