@@ -13,6 +13,7 @@ import { type MigrationPlan, migrationPlan, migrationRules } from "./rules/migra
 import { queues } from "./rules/queues.ts";
 import { type Finding, type Rule, reached } from "./rules/rule.ts";
 import { compaction, fragmentation, runawayWriter, space } from "./rules/space.ts";
+import { upgradeRule } from "./rules/upgrade.ts";
 
 const RULES: readonly Rule[] = [
   slowDisk,
@@ -56,11 +57,13 @@ export interface Diagnosis {
 
 export function diagnose(evidence: Evidence): Diagnosis {
   const findings: Finding[] = [];
-  const { migration } = evidence;
-  const rules =
-    migration === undefined
+  const { migration, upgrade } = evidence;
+  const rules = [
+    ...(upgrade === undefined ? [] : [upgradeRule(upgrade)]),
+    ...(migration === undefined
       ? RULES
-      : [...migrationRules(migration), availability, space, consistency];
+      : [...migrationRules(migration), availability, space, consistency]),
+  ];
   const plan = migration && migrationPlan(evidence, migration);
   const checks = rules.map(({ id, title, run }): CheckResult => {
     const found: Finding[] = [];

@@ -16,6 +16,7 @@ import { sampleWrites } from "../../evidence/write-sample.ts";
 import { latestAlarms } from "./alarms.ts";
 import { localCertificates, presentedCertificate } from "./certificates.ts";
 import { collectMigration } from "./collect-migration.ts";
+import { collectUpgrade } from "./collect-upgrade.ts";
 import { MemberProbe, type Reading } from "./member-probe.ts";
 import { unstoredRevocations } from "./revocations.ts";
 
@@ -94,7 +95,7 @@ export async function collect(
             : await presentedCertificate("peer", peerUrl, handshake)),
         ]),
         hash:
-          flags.bool("deep") && values !== null
+          (flags.bool("deep") || flags.bool("upgrade")) && values !== null
             ? await hashOf(probe, Math.min(...revisions))
             : null,
       };
@@ -111,6 +112,12 @@ export async function collect(
     writes,
     certificates: localCertificates(tls),
     unstoredRevocations: await unstoredRevocations(session, serving?.probe),
+    upgrade: flags.bool("upgrade")
+      ? await collectUpgrade(
+          live.map(({ probe }) => probe),
+          serving?.probe,
+        )
+      : undefined,
     migration: flags.bool("migration")
       ? await collectMigration(
           live.map(({ probe }) => probe),

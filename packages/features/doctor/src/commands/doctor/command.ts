@@ -11,6 +11,10 @@ export const doctorCommand: Command = {
       "migration",
       "check whether a Go etcd cluster can safely move to Kvorum, which reads all keys",
     ),
+    bool(
+      "upgrade",
+      "also report the upgrade steps that apply to members of 0.13.0; implies --deep",
+    ),
     bool("deep", "also compare the hashes of the members' data, which reads each whole store"),
     bool("cluster", "also contact the other members, at their advertised client URLs", true),
     int(

@@ -42,6 +42,8 @@ export class MemberProbe {
   readonly etcd: Etcd;
   /** The last `/metrics` page. */
   metricsPage: string | null = null;
+  /** The member's arguments, if it has reported them. */
+  commandLine: readonly string[] | null = null;
   readonly #anonymous: Etcd | null;
   readonly #http: HttpClient;
   readonly #session: Session;
@@ -157,7 +159,8 @@ export class MemberProbe {
     const { text } = await this.#get("/debug/vars");
     try {
       const { cmdline } = JSON.parse(text ?? "{}");
-      return Array.isArray(cmdline) ? readSettings(cmdline.map(String)) : {};
+      this.commandLine = Array.isArray(cmdline) ? cmdline.map(String) : null;
+      return readSettings(this.commandLine ?? []);
     } catch {
       // The page is not from etcd, so the settings stay unknown.
       return {};
