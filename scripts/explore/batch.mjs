@@ -4,6 +4,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
 
+const LOG_LINES = 100;
+
 /** Resolves with `passed`, `failed` or `skipped`, and the details of the last two. */
 export async function runBatch({ file, pattern, seeds, timeoutMs }) {
   const args = [
@@ -29,7 +31,9 @@ export async function runBatch({ file, pattern, seeds, timeoutMs }) {
   process.off("exit", kill);
   const [counts, report] = await output;
   if (status !== 0) {
-    const failing = report.split("failing tests:").at(-1);
+    // The message of a crash is only in the process's own output, which precedes the summary.
+    const [log, summary = ""] = report.split("failing tests:");
+    const failing = `${log.split("\n").slice(-LOG_LINES).join("\n")}${summary}`;
     const cause = signal === null ? "" : `stopped by ${signal}; the timeout is ${timeoutMs} ms`;
     return { outcome: "failed", details: failing + cause };
   }

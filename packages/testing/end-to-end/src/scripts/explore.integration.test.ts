@@ -62,6 +62,7 @@ for (const [body, expected, timeoutMs = HANG_LIMIT_MS] of [
   ['test("seed", () => {})', /^passed/],
   ['test("seed", () => { throw new Error(process.env.KVORUM_SEEDS) })', /^failed.*17-19/s],
   ['test("seed", () => {}); test("seeds", { skip: "no peer" })', /^skipped no peer/],
+  ['process.stderr.write("V8 " + "failed\\n"); process.exit(134)', /^failed.*V8 failed/s],
   ['test("renamed", () => {})', /^failed no test ran/],
   ['test("seed", () => { for (;;); })', /^failed.*timeout/s, 300],
 ] as const) {
