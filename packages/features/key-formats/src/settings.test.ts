@@ -114,8 +114,7 @@ test("a .properties or .env file with another meaning in JSON or YAML needs a fo
     assert.deepEqual(read("a: 'b' # c", name, "properties"), { a: "'b' # c" });
   }
   assert.deepEqual(read("a: b\nc:\n", "a.properties"), { a: "b", c: "" });
-  assert.deepEqual(read('a: "1"\nb: 2', "a.properties"), { a: "1", b: "2" });
-  assert.match(parseImport(Buffer.from("a: '1'"), "a.properties").warnings!.join(), /as YAML/);
+  assert.throws(() => parseImport(Buffer.from("a: '1'"), "a.properties"), /different meanings/);
   assert.deepEqual(read("a: 1\na: 2", "a.properties"), { a: "2" });
 });
 
