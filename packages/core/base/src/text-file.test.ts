@@ -42,6 +42,6 @@ test("decodeTextFile() rejects UTF-16 that is truncated or has no BOM", () => {
   }
 });
 
-test("decodeTextFile() accepts a replacement character", () => {
-  assert.equal(decodeTextFile(utf8ToBytes("\ufffd")), "\ufffd");
+test("decodeTextFile() accepts a replacement character, and a NUL after the start", () => {
+  assert.equal(decodeTextFile(utf8ToBytes("a: \ufffd\0")), "a: \ufffd\0");
 });

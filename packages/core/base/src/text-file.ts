@@ -13,7 +13,7 @@ export function decodeLossy(bytes: Uint8Array): string {
 /**
  * Decodes a whole file without its byte order mark.
  *
- * @throws ValueError with the line number of the first invalid byte or NUL
+ * @throws ValueError with the line number of the first invalid byte, or if the text starts with a NUL
  */
 export function decodeText(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);
@@ -24,7 +24,8 @@ export function decodeText(bytes: Uint8Array): string {
     if (!(error instanceof TypeError)) throw error;
     throw invalidAt(decodeLossy(bytes), "\uFFFD", `is not ${encoding.toUpperCase()}`);
   }
-  if (text.includes("\0"))
+  // Such UTF-16 is often valid UTF-8. A later NUL may belong to a value.
+  if (text.slice(0, 2).includes("\0"))
     throw invalidAt(text, "\0", "has a NUL byte, like UTF-16 without a byte order mark");
   return text;
 }
