@@ -43,6 +43,6 @@ export function defragClearance(
 function isVoterHealthy(report: MemberReport, local: PublishedStatus): boolean {
   if (report.state !== "reported") return report.state === "unsupported";
   const { appliedIndex, isDiskStalled, isServing, leaderId } = report.status;
-  if (isDiskStalled === true) return false;
+  if (isDiskStalled) return false;
   return isServing && leaderId !== "0" && local.committedIndex - appliedIndex <= MAX_LAG_ENTRIES;
 }

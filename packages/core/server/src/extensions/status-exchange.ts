@@ -34,12 +34,12 @@ export interface PublishedStatus {
   readonly dbSizeInUseBytes: number;
   readonly quotaBytes: number;
   /** The last synced log entry, committed or not. */
-  readonly lastIndex?: number;
-  readonly lastTerm?: number;
+  readonly lastIndex: number;
+  readonly lastTerm: number;
   /** A learner's lag. Absent on a voter, and if the lag is unknown. */
   readonly learnerLagMs?: number;
   /** Whether a WAL sync is at least five seconds old. */
-  readonly isDiskStalled?: boolean;
+  readonly isDiskStalled: boolean;
   /**
    * The sections, keyed by extension name. Validate a section before use, because it may come from
    * a member that runs a different Kvorum version.
@@ -77,10 +77,10 @@ const FIELD_TYPES: Readonly<Record<keyof PublishedStatus, string>> = {
   dbSizeBytes: "number",
   dbSizeInUseBytes: "number",
   quotaBytes: "number",
-  lastIndex: "number | undefined",
-  lastTerm: "number | undefined",
+  lastIndex: "number",
+  lastTerm: "number",
   learnerLagMs: "number | undefined",
-  isDiskStalled: "boolean | undefined",
+  isDiskStalled: "boolean",
   sections: "object",
 };
 

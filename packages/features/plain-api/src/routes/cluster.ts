@@ -127,7 +127,7 @@ async function statusJson(calls: Calls, report: MemberReport): Promise<object> {
         quota: status.quotaBytes > 0 ? status.quotaBytes : null,
         learnerLagSeconds:
           status.learnerLagMs === undefined ? null : Math.floor(status.learnerLagMs / 1000),
-        isDiskStalled: status.isDiskStalled ?? null,
+        isDiskStalled: status.isDiskStalled,
       },
       error: null,
     };
