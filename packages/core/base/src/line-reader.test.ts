@@ -14,12 +14,12 @@ function linesOf(bytes: Uint8Array, chunkBytes: number): string[] {
   return lines;
 }
 
-test("LineReader removes a leading UTF-8 mark and rejects a UTF-16 one, with any chunk size", () => {
+test("LineReader removes a leading UTF-8 mark and rejects UTF-16, with any chunk size", () => {
   const text = "\ufeffé\ra\n\ufeffb";
   const utf16 = Buffer.from(text, "utf16le");
   for (let size = 1; size <= utf16.length; size++) {
     assert.deepEqual(linesOf(utf8ToBytes(text), size), ["é\ra", "\ufeffb"]);
-    for (const bytes of [utf16, Buffer.from(utf16).swap16()])
+    for (const bytes of [utf16, Buffer.from(utf16).swap16(), utf16.subarray(2)])
       assert.throws(() => linesOf(bytes, size), /is UTF-16: convert it to UTF-8/);
   }
 });

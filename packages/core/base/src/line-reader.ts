@@ -33,14 +33,14 @@ export class LineReader {
   /**
    * Returns the next line without its line feed, or null if none is available yet.
    *
-   * @throws ValueError if the input starts with a UTF-16 byte order mark
+   * @throws ValueError if the input starts like UTF-16, which would silently change a password
    */
   next(): Uint8Array | null {
     const line = this.#lines.shift() ?? null;
     if (line === null || !this.#isFirst) return line;
     this.#isFirst = false;
     const encoding = getBOMEncoding(line);
-    if (encoding === null) return line;
+    if (encoding === null && !line.subarray(0, 2).includes(0)) return line;
     if (encoding === "utf-8") return line.subarray(UTF8_MARK_BYTES);
     throw new ValueError("it is UTF-16: convert it to UTF-8");
   }
