@@ -5,23 +5,19 @@
 //
 // The directives:
 //
-//   flags etcd --audit-* --name   flags of a member; a final * matches any suffix
-//   flags kvorum doctor           flags of a subcommand; all of them unless some are named
-//   feature-gates                 the table of feature gates
-//   file PATH LANGUAGE            a file of the repository, as a code block
+//   feature-gates        the table of feature gates
+//   file PATH LANGUAGE   a file of the repository, as a code block
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { featureGates, kvorum, memberFlags } from "../command-tables.mjs";
+import { featureGates } from "../command-tables.mjs";
 import { root } from "../workspaces.mjs";
-import { describeFlag, flagTable } from "./flag-tables.mjs";
 import { code, escaped, table } from "./markdown.mjs";
 
 const START = /^(?=<!-- npm run docs: )/m;
 const BLOCK = /^(<!-- npm run docs: (.*) -->\n)[\s\S]*?^(<!-- end -->)$/m;
 
 const directives = new Map([
-  ["flags", flagsBlock],
   ["feature-gates", gatesBlock],
   ["file", fileBlock],
 ]);
@@ -38,35 +34,6 @@ export function withGeneratedBlocks(text) {
     });
   });
   return head + filled.join("");
-}
-
-function flagsBlock(args) {
-  const patterns = args.filter((arg) => arg.startsWith("--"));
-  const command = args.filter((arg) => !arg.startsWith("--"));
-  const flags = flagsOf(command);
-  if (patterns.length === 0) return flagTable(flags);
-  const selected = patterns.flatMap((pattern) => {
-    const matching = flags.filter(({ name }) =>
-      pattern.endsWith("*")
-        ? `--${name}`.startsWith(pattern.slice(0, -1))
-        : `--${name}` === pattern,
-    );
-    if (matching.length === 0) throw new Error(`${command.join(" ")} has no flag ${pattern}`);
-    return matching;
-  });
-  return flagTable(selected);
-}
-
-function flagsOf(words) {
-  if (words.join(" ") === "etcd") return [...memberFlags.values()].flat();
-  const command = words.reduce(
-    (parent, word) => parent?.subcommands?.find(({ name }) => name === word),
-    {
-      subcommands: [kvorum.root],
-    },
-  );
-  if (command?.flags === undefined) throw new Error(`no flags are known for ${words.join(" ")}`);
-  return command.flags.map(describeFlag);
 }
 
 function gatesBlock() {
