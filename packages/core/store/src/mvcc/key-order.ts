@@ -77,6 +77,8 @@ export class KeyOrder implements KeyMover {
   /** The exclusive end position of the last `seekRange`. */
   endLeaf = 0;
   endSlot = 0;
+  /** Whether the last `seek` ended in the leaf in which it started, as most do for adjacent keys. */
+  #isClustered = false;
 
   constructor(facts: KeyFacts, arena: KeyArena) {
     this.#facts = facts;
@@ -97,8 +99,11 @@ export class KeyOrder implements KeyMover {
     // Common prefix lengths of the search key and the separators that bound the remaining range.
     let sharedLow = 0;
     let sharedHigh = 0;
+    const expected = this.#isClustered ? this.leafPosition : -1;
     while (low < high) {
-      const middle = (low + high + 1) >>> 1;
+      // Test the two separators of the expected leaf first.
+      let middle = expected === low ? low + 1 : expected;
+      if (middle <= low || middle > high) middle = (low + high + 1) >>> 1;
       const known = Math.min(sharedLow, sharedHigh);
       const order = arena.compare(separators[middle]!, bytes, start, end, known);
       if (order === -1) {
@@ -115,6 +120,7 @@ export class KeyOrder implements KeyMover {
       }
     }
     const leaf = this.leaves[low]!;
+    this.#isClustered = low === this.leafPosition;
     this.leafPosition = low;
     if (sharedLow < leaf.prefixBytes) {
       // The key is above the separator but lacks the leaf's common prefix, so it is above all keys
