@@ -13,6 +13,8 @@ export class Outbox {
   readonly #holdsMessages: boolean;
   /** The unsent bytes of the first message, or 0 if its prefix has not been read. */
   #messageBytes = 0;
+  /** Immutable bytes that are sent before `#bytes`; see `share`. */
+  #shared: Uint8Array = EMPTY_BYTES;
   #bytes: Uint8Array = EMPTY_BYTES;
   #start = 0;
   #end = 0;
@@ -27,7 +29,16 @@ export class Outbox {
   }
 
   get length(): number {
-    return this.#end - this.#start;
+    return this.#shared.length + this.#end - this.#start;
+  }
+
+  /**
+   * Queues the rest of a message without copying `bytes`, which must never change. The outbox must be
+   * empty, and the message's last `followingBytes` must be written next.
+   */
+  share(bytes: Uint8Array, followingBytes: number): void {
+    this.#shared = bytes;
+    this.#messageBytes = followingBytes;
   }
 
   /** True if the bytes are borrowed from a caller that is waiting for them to be sent. */
@@ -54,7 +65,7 @@ export class Outbox {
    * writing.
    */
   reserve(extraBytes: number): { target: Uint8Array; offset: number } {
-    const need = this.length + extraBytes;
+    const need = this.#end - this.#start + extraBytes;
     if (this.isLent || this.#end + extraBytes > this.#bytes.length) {
       if (!this.isLent && need <= this.#bytes.length && this.#start >= this.#bytes.length >>> 1) {
         this.#bytes.copyWithin(0, this.#start, this.#end);
@@ -80,6 +91,7 @@ export class Outbox {
    * boundaries are read from the queued prefixes, so they take no memory.
    */
   nextFrameBytes(): number {
+    if (this.#shared.length > 0) return this.#shared.length;
     if (!this.#holdsMessages) return this.length;
     this.#messageBytes ||= MESSAGE_PREFIX_BYTES + readUint32(this.#bytes, this.#start + 1);
     return Math.min(this.#messageBytes, this.length);
@@ -87,6 +99,12 @@ export class Outbox {
 
   /** Moves the first `bytesCount` bytes, at most `nextFrameBytes()`, to `target[offset...]`. */
   moveTo(target: Uint8Array, offset: number, bytesCount: number): void {
+    const shared = this.#shared;
+    if (shared.length > 0) {
+      copyBytes(shared.subarray(0, bytesCount), target, offset);
+      this.#shared = bytesCount < shared.length ? shared.subarray(bytesCount) : EMPTY_BYTES;
+      return;
+    }
     copyBytes(this.#bytes.subarray(this.#start, this.#start + bytesCount), target, offset);
     this.#start += bytesCount;
     if (this.#holdsMessages) this.#messageBytes -= bytesCount;

@@ -177,6 +177,23 @@ export class SendFlow {
     this.#pump(stream);
   }
 
+  /** Like `joined`, but avoids a copy of `head`, which must never change. */
+  shared(stream: Http2Stream, prefix: Uint8Array, head: Uint8Array, body: Uint8Array): void {
+    const window = Math.min(this.window, this.streamWindow(stream));
+    if (stream.outbox !== null || this.isCongested || window < prefix.length) {
+      this.joined(stream, prefix, head, body, false);
+      return;
+    }
+    this.#sendNow(stream, prefix);
+    const outbox = this.#outboxOf(stream, true);
+    outbox.share(head, body.length);
+    const { target, offset } = outbox.reserve(body.length);
+    copyBytes(body, target, offset);
+    outbox.advance(body.length);
+    this.#changeOutbox(stream, head.length + body.length);
+    this.#pump(stream);
+  }
+
   /** Writes a multi-frame payload directly from its parts. */
   #frames(
     streamId: number,

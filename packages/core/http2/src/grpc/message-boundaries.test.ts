@@ -23,6 +23,18 @@ function blockedStream() {
   return { harness, call };
 }
 
+function assertFrames(harness: ServerHarness, sent: readonly Uint8Array[]): void {
+  const frames = harness.seen.filter(({ type }) => type === DATA);
+  for (const expected of sent) {
+    let received: Uint8Array = new Uint8Array(0);
+    while (received.length < expected.length)
+      received = concatBytes([received, frames.shift()!.payload]);
+    assert.equal(received.length, expected.length);
+    assert.deepEqual(received, expected);
+  }
+  assert.deepEqual([frames.length, harness.field(1, "grpc-status")], [0, "0"]);
+}
+
 for (const seed of testSeeds("1-5")) {
   test(`each message starts a frame, however the window opens (seed ${seed})`, () => {
     const random = new SeededRandom(seed);
@@ -37,17 +49,42 @@ for (const seed of testSeeds("1-5")) {
     }
     call.end();
     harness.send(windowUpdate(1, 1 << 30));
-    const frames = harness.seen.filter(({ type }) => type === DATA);
-    for (const expected of sent) {
-      let received: Uint8Array = new Uint8Array(0);
-      while (received.length < expected.length)
-        received = concatBytes([received, frames.shift()!.payload]);
-      assert.equal(received.length, expected.length);
-      assert.deepEqual(received, expected);
-    }
-    assert.deepEqual([frames.length, harness.field(1, "grpc-status")], [0, "0"]);
+    assertFrames(harness, sent);
   });
 }
+
+for (const seed of testSeeds("1-5")) {
+  test(`messages with immutable heads arrive intact among others (seed ${seed})`, () => {
+    const random = new SeededRandom(seed);
+    const filled = (length: number) => new Uint8Array(length).map((_, i) => i % 251);
+    const { harness, call } = blockedStream();
+    const sent: Uint8Array[] = [];
+    for (let count = 0; count < 24; count++) {
+      harness.send(windowUpdate(1, 1 + random.below([6, 100_000, 900_000][random.below(3)]!)));
+      const head = filled([0, 270_000][random.below(2)]! + random.below(100));
+      const body = filled(random.below(3));
+      call.sendJoined(head, body, true);
+      sent.push(message(concatBytes([head, body])));
+      body.fill(9);
+    }
+    call.end();
+    harness.send(windowUpdate(1, 1 << 30));
+    assertFrames(harness, sent);
+  });
+}
+
+test("a long immutable head is not copied, even if other messages follow it", () => {
+  const { harness, call } = blockedStream();
+  harness.send(windowUpdate(1, 5));
+  const head = new Uint8Array(300_000);
+  call.sendJoined(head, Uint8Array.of(1), true);
+  call.send(Uint8Array.of(2));
+  assert.equal(call.bufferedBytes, 300_007);
+  head.fill(7);
+  call.end();
+  harness.send(windowUpdate(1, 1 << 30));
+  assertFrames(harness, [message(Uint8Array.from([...head, 1])), message(Uint8Array.of(2))]);
+});
 
 test("the frames of queued messages share a socket write", () => {
   const { harness, call } = blockedStream();

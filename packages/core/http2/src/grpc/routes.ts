@@ -115,7 +115,8 @@ export interface StreamCall extends CallContext {
    * which case the caller should wait for `onDrain`.
    */
   send(message: Uint8Array): boolean;
-  sendJoined(head: Uint8Array, body: Uint8Array): boolean;
+  /** @param isHeadImmutable - `head` never changes, so it need not be copied if it is long. */
+  sendJoined(head: Uint8Array, body: Uint8Array, isHeadImmutable?: boolean): boolean;
   /** Registers the callback that runs whenever sending may resume after `send` returned false. */
   onDrain(callback: () => void): void;
   /** Bytes queued because of the peer's flow control. */

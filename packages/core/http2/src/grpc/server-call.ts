@@ -474,12 +474,15 @@ export class ServerCall
     return this.sendJoined(EMPTY_BYTES, message);
   }
 
-  sendJoined(head: Uint8Array, body: Uint8Array): boolean {
+  sendJoined(head: Uint8Array, body: Uint8Array, isHeadImmutable = false): boolean {
     if (!this.isOpen) return false;
     const length = head.length + body.length;
     if (!this.#isSendable(length)) return false;
     this.#countSent(length);
-    this.#write(head, body);
+    if (isHeadImmutable && head.length > LONG_BODY_BYTES && !this.#usesGzip) {
+      this.#sendHeaders();
+      this.#http.sending.shared(this, messagePrefix(false, length), head, body);
+    } else this.#write(head, body);
     return this.isOpen && this.#http.sending.hasCapacity(this);
   }
 
