@@ -128,10 +128,8 @@ export function unreadableValue(keyBytes: Uint8Array, error: unknown): ValueErro
 /**
  * Defines the `key` property on `target`. If the key is not valid UTF-8, reading the property
  * throws and object spread skips it.
- *
- * @internal
  */
-export function defineKey(target: object, bytes: Uint8Array): void {
+function defineKey(target: object, bytes: Uint8Array): void {
   const key = keyText(bytes);
   if (key !== null) {
     (target as { key: string }).key = key;
@@ -142,6 +140,16 @@ export function defineKey(target: object, bytes: Uint8Array): void {
       throw new ValueError(`the key ${printableKey(bytes)} is not UTF-8: see keyBytes`);
     },
   });
+}
+
+/**
+ * Gives `target` the `key` property of `entry`, without decoding a valid key again.
+ *
+ * @internal
+ */
+export function copyKey(target: object, entry: Entry<unknown>): void {
+  if (hasTextKey(entry)) (target as { key: string }).key = entry.key;
+  else defineKey(target, entry.keyBytes);
 }
 
 /**

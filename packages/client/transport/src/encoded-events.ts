@@ -1,9 +1,10 @@
 /**
  * Watch responses whose events are decoded on first access, so that a proxy can relay a long
- * response without decoding and encoding each event.
+ * response without decoding and encoding each event, and a consumer can decode them one at a time.
  */
 
 import { etcdserverpb as pb, Reader } from "@kvorum/proto";
+import { decodeEvent, type Event } from "@kvorum/proto/mvccpb";
 
 type WatchResponse = pb.WatchResponse;
 
@@ -28,6 +29,20 @@ const summaries = new WeakMap<WatchResponse, EventsSummary>();
 /** Describes the events of any response, without decoding them. */
 export function eventsOf(response: WatchResponse): EventsSummary {
   return summaries.get(response) ?? summaryOf(response.events);
+}
+
+/**
+ * Yields the events of any response. Those that are still encoded are decoded one at a time, so that
+ * the garbage collector need not copy a whole backlog.
+ */
+export function* eachEvent(response: WatchResponse): Generator<Event, void, void> {
+  const encoded = summaries.get(response)?.encoded;
+  if (encoded == null) return yield* response.events;
+  for (const reader = new Reader(encoded); reader.position < encoded.length;) {
+    const tag = reader.tag();
+    if (tag === EVENTS_TAG) yield decodeEvent(reader.bytes());
+    else reader.skip(tag);
+  }
 }
 
 function summaryOf(events: WatchResponse["events"]): EventsSummary {

@@ -18,7 +18,7 @@ export {
 } from "./client.ts";
 export { ConnectionError } from "./connection-error.ts";
 export { campaign, type Leadership, type ObservedLeader, observeLeaders } from "./election.ts";
-export { eventsOf } from "./encoded-events.ts";
+export { eachEvent, eventsOf } from "./encoded-events.ts";
 export {
   addressText,
   type Endpoint,
