@@ -51,7 +51,8 @@ const accounts: Suite = {
       await each("auth: grant every role to one user", (i) =>
         root.send(auth.userGrantRole, { user: t.label, role: name(i) }),
       );
-      const logins = t.fixed(100);
+      // Each user logs in once, because Kvorum does not hash a password that it has already verified.
+      const logins = Math.min(size, t.fixed(100));
       await t.time("auth: log in", { size, units: logins }, () =>
         repeat(logins, 4, (i) => tokenOf(grpc, name(i))),
       );
