@@ -6,7 +6,7 @@ import {
   render,
   requireArguments,
 } from "@kvorum/command-kit";
-import { loadState, runToEnd, wrapExpectedError } from "@kvorum/offline";
+import { hashKeys, wrapExpectedError } from "@kvorum/offline";
 import { RequestError } from "@kvorum/proto";
 import { requireCurrent } from "./current-database.ts";
 import { openBackup } from "./open-backup.ts";
@@ -27,7 +27,7 @@ export async function run(call: CommandCall): Promise<number> {
   try {
     // Later writes do not change the hash at a given revision.
     if (flags.counter("rev") === 0) requireCurrent(call, file.database, "inspect");
-    const hash = runToEnd(loadState(file.database).hashKv(flags.counter("rev")));
+    const hash = hashKeys(file.database, flags.counter("rev"));
     render(format, hashRendering(hash), (bytes) => terminal.writeOut(bytes));
     return ExitCode.Success;
   } catch (error) {

@@ -85,3 +85,16 @@ test("loadKeyIndex() reads the records in slices, and detects a missing one", ()
   assert.equal(finishSteps(load(3)).index.liveCount, 3);
   assert.throws(() => finishSteps(load(4)), /bucket key has 3 records, expected 4/);
 });
+
+test("loadKeyIndex() builds an index for a hash only after a compaction", () => {
+  const h = largeStore();
+  for (const key of ["a", "b", "c"]) h.put(key, "v");
+  const load = () => {
+    const options = { crc32c, hashSeed: 0, isOnlyForHash: true };
+    const { index, revision } = finishSteps(loadKeyIndex(h.backend, options));
+    return [index.liveCount, revision];
+  };
+  assert.deepEqual(load(), [0, 4]);
+  h.compact(3);
+  assert.deepEqual(load(), [3, 4]);
+});

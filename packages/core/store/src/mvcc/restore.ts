@@ -46,11 +46,18 @@ export interface StoredIndex extends StoredCompactions {
  * Incrementally loads the key index from its checkpoint and the later records.
  * @param options.expected - the number of records in bucket `key`, and the file to blame if a scan
  *   finds another number. If absent, the records are read in one step, which the backend checks.
+ * @param options.isOnlyForHash - the index will serve only `hashKv`, which does not consult it before
+ *   the first compaction. The records are then decoded, but not indexed.
  * @throws CorruptionError if a record is missing or cannot be decoded.
  */
 export function* loadKeyIndex(
   source: IndexSource,
-  options: { crc32c: Crc32c; hashSeed: number; expected?: { count: number; file: string } },
+  options: {
+    crc32c: Crc32c;
+    hashSeed: number;
+    expected?: { count: number; file: string };
+    isOnlyForHash?: boolean;
+  },
 ): Generator<void, StoredIndex> {
   const finishedRevision = metaRevision(source, FINISHED_COMPACT_REVISION);
   const scheduledRevision = metaRevision(source, SCHEDULED_COMPACT_REVISION);
@@ -65,14 +72,15 @@ export function* loadKeyIndex(
   }
   const checkpointRevision = loaded?.revision ?? 0;
   const index = loaded?.index ?? new KeyIndex(options.hashSeed);
-  const { expected } = options;
+  const { expected, isOnlyForHash = false } = options;
+  const target = isOnlyForHash && compacted < 0 ? null : index;
   const totals = { lastMain: 0, count: 0, bytes: 0 };
   const sliceBytes = expected === undefined ? Number.POSITIVE_INFINITY : REBUILD_SLICE_BYTES;
   const maxCount = expected?.count ?? Number.POSITIVE_INFINITY;
   let start: Uint8Array | null =
     loaded === null ? EMPTY_BYTES : encodeRevisionKey(checkpointRevision + 1, 0);
   while (start !== null && totals.count <= maxCount) {
-    start = scanRecords(source, index, { start, sliceBytes, totals });
+    start = scanRecords(source, target, { start, sliceBytes, totals });
     yield;
   }
   // A corrupt branch page can hide records, or lead a slice back to earlier ones.
@@ -112,7 +120,7 @@ function metaRevision(source: IndexSource, key: Uint8Array): number {
  */
 function scanRecords(
   source: IndexSource,
-  index: KeyIndex,
+  index: KeyIndex | null,
   slice: {
     start: Uint8Array;
     sliceBytes: number;
@@ -134,6 +142,7 @@ function scanRecords(
     totals.count++;
     totals.bytes += RECORD_COST_BYTES + value.length;
     record.read(value);
+    if (index === null) return true;
     const id = index.findOrAdd(value, record.keyStart, record.keyEnd);
     // A checkpoint may contain changes newer than its revision.
     const known = index.modRevision(id);

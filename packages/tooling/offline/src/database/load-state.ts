@@ -1,7 +1,14 @@
 /** Loads the state in a database file with the server's own code. Nothing is written back. */
 
 import { type BucketName, EditedView, fastCrc32c } from "@kvorum/storage";
-import { type KeyspaceImage, Store, writeKeyspaceImage } from "@kvorum/store";
+import {
+  type KeyspaceImage,
+  loadKeyIndex,
+  Store,
+  type StoredHash,
+  type StoredIndex,
+  writeKeyspaceImage,
+} from "@kvorum/store";
 import type { DatabaseFile } from "./database-file.ts";
 
 /** Affects only lease grants, which never happen here. */
@@ -16,13 +23,28 @@ const NO_QUOTA = -1;
 export function loadState({ view, sizeBytes }: DatabaseFile, keyspace?: KeyspaceImage): Store {
   const backend = new EditedView(view, { sizeBytes });
   if (keyspace !== undefined) writeKeyspaceImage(backend, keyspace);
-  return Store.open({
+  return openStore(backend);
+}
+
+/**
+ * Computes HashKV at `revision`, or at the newest revision if that is 0.
+ * @throws CorruptionError, RequestError
+ */
+export function hashKeys({ view, sizeBytes }: DatabaseFile, revision: number): StoredHash {
+  const backend = new EditedView(view, { sizeBytes });
+  const options = { crc32c: fastCrc32c, hashSeed: 0, isOnlyForHash: true };
+  return runToEnd(openStore(backend, runToEnd(loadKeyIndex(backend, options))).hashKv(revision));
+}
+
+function openStore(backend: EditedView, index?: StoredIndex): Store {
+  const options = {
     backend,
     crc32c: fastCrc32c,
     minLeaseTtlSeconds: MIN_LEASE_TTL_SECONDS,
     quotaBackendBytes: NO_QUOTA,
     maxLearners: Number.POSITIVE_INFINITY,
-  });
+  };
+  return Store.open(options, index);
 }
 
 /**
