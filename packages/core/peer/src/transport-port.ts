@@ -126,6 +126,11 @@ export interface PeerReceiver {
    * messages are rejected.
    */
   isRemoved(id: bigint): boolean;
+  /**
+   * Distinguishes two restores of one state, which have the same cluster ID but different logs. Null if
+   * it is unknown. No messages are exchanged with a peer that has another value.
+   */
+  restoreId?(): string | null;
   /** Called when a peer has opened a stream, so `connectedReleaseOf` may have changed. */
   reportConnected(id: bigint): void;
   reportUnreachable(id: bigint): void;

@@ -92,6 +92,8 @@ export interface MembershipCommands {
   /** Returns undefined if `id` is not a current member. */
   get(id: bigint): unknown;
   isRemoved(id: bigint): boolean;
+  /** Call before `setAttributes`. In a restored store, the first call records its request ID. */
+  identifyRestore(requestId: bigint): void;
   /** Sets a member's attributes. A removed id is ignored; an unknown id violates an invariant. */
   setAttributes(member: { id: bigint; name: string; clientUrls: readonly string[] }): void;
   /** `version` is a full semver string such as `3.7.0`. */

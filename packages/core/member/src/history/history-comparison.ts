@@ -149,26 +149,6 @@ export class HistoryComparison {
   }
 }
 
-/**
- * Whether a peer that has applied all committed entries lists the member `id` as never started.
- * If that member has applied its own publication, the two have different logs, whatever their keys are.
- */
-export async function deniesStart(
-  requests: Pick<PeerRequests, "members" | "isDowngradeEnabled">,
-  { peerUrls }: Peer,
-  id: bigint,
-  limits: { readonly timeoutMs: number },
-): Promise<boolean> {
-  const listsAsUnstarted = async (): Promise<boolean> => {
-    const found = await orNull(requests.members(peerUrls, limits));
-    return found?.members.find(({ ID }) => ID === id)?.clientURLs.length === 0;
-  };
-  // The linearizable read waits for a quorum, which may need this member, so it is usually skipped.
-  if (!(await listsAsUnstarted())) return false;
-  const caughtUp = await orNull(requests.isDowngradeEnabled(peerUrls, limits));
-  return caughtUp !== null && (await listsAsUnstarted());
-}
-
 const isHash = (response: Response): response is PeerHash => typeof response !== "string";
 
 const isEqual = (one: PeerHash, other: PeerHash): boolean =>

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { crc32c, utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { PeerRequestError } from "@kvorum/peer";
-import { etcdserverpb, RequestError } from "@kvorum/proto";
+import { RequestError } from "@kvorum/proto";
 import { FakePeerRequests, recordLog } from "../testing/fakes.ts";
 import { COMPARISON_INTERVAL_MS, HistoryMonitor, STARTUP_WAIT_MS } from "./history-monitor.ts";
 
@@ -18,8 +18,6 @@ class Replica {
   isGo = false;
   isLearner = false;
   canCatchUp = true;
-  /** Whether it has applied the local member's publication, or will at the next linearizable read. */
-  publication: "applied" | "committed" | "none" = "applied";
   /** Makes the hash differ, like a defect of Go etcd. */
   salt = "";
   onHash = (): void => {};
@@ -38,7 +36,6 @@ class Replica {
     if (!this.canCatchUp) throw new PeerRequestError("status 404", 404);
     this.history += this.unapplied;
     this.unapplied = "";
-    if (this.publication === "committed") this.publication = "applied";
     return false;
   }
 
@@ -55,10 +52,7 @@ class Replica {
 
 type Spec = string | Replica;
 
-function setUp(
-  specs: Spec[],
-  { corruptCheckMs = 0, isMarked = false, isLeader = false, isRestored = false } = {},
-) {
+function setUp(specs: Spec[], { corruptCheckMs = 0, isMarked = false, isLeader = false } = {}) {
   const replicas = specs.map((spec) => (typeof spec === "string" ? new Replica(spec) : spec));
   const local = replicas[0]!;
   const requests = new FakePeerRequests();
@@ -69,15 +63,6 @@ function setUp(
     };
     requests.responses.set(`http://${id}`, {
       isDowngradeEnabled: () => respond(() => replica.catchUp()),
-      members: () =>
-        respond(async () => {
-          const members = replicas.map((_, at) => ({
-            ...etcdserverpb.createMember(),
-            ID: BigInt(at),
-            clientURLs: at > 0 || replica.publication === "applied" ? ["http://client"] : [],
-          }));
-          return { clusterId: 1n, members: replica.history === "" ? [] : members };
-        }),
       hashKv: (revision) => respond(() => replica.hash(revision)),
     });
   }
@@ -107,7 +92,6 @@ function setUp(
         peerUrls: [`http://${id}`],
       })),
     isLeader: () => isLeader,
-    hasRunSinceRestore: () => isRestored,
     isGo: (id) => replicas[Number(id)]!.isGo,
     hash: (revision) => local.hash(revision),
     catchUp: async () => void (await local.catchUp()),
@@ -271,18 +255,4 @@ test("with --corrupt-check-time, only the leader checks that often, and raises C
       assert.equal(requests.requested.length > 0, isLeader);
     }
   }
-});
-
-test("a restored member does not join Raft if a quorum has no record of its earlier run", async () => {
-  const unaware = (fields = {}) => new Replica("ab", { publication: "none", ...fields });
-  const second = setUp(["ab", down(), unaware()], { isRestored: true });
-  await assert.rejects(second.monitor.checkBeforeJoining(), /second restore/);
-  assert.equal(second.mark.exists, true);
-
-  await setUp(["ab", unaware(), unaware()]).monitor.checkBeforeJoining();
-  for (const peer of [unaware({ canCatchUp: false }), unaware({ publication: "committed" }), ""])
-    await setUp(["ab", down(), peer], { isRestored: true }).monitor.checkBeforeJoining();
-  const { monitor, requests } = setUp(["ab", "ab"], { isRestored: true });
-  await monitor.checkBeforeJoining();
-  assert.deepEqual(requests.requested, ["members http://1"]);
 });

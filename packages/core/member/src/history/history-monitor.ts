@@ -5,12 +5,10 @@
  */
 
 import { backoff, type Clock, type TimerHandle, type Timers } from "@kvorum/base";
-import type { PeerRequests } from "@kvorum/peer";
 import { memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import {
   type ComparisonOptions,
-  deniesStart,
   HistoryComparison,
   type Peer,
   type Relation,
@@ -20,8 +18,6 @@ import {
 export const STARTUP_WAIT_MS = 1500;
 export const COMPARISON_INTERVAL_MS = 3_600_000;
 const FIRST_RETRY_MS = 1000;
-/** Delays the startup of a restored member if a peer does not respond. */
-const RESTORE_PROBE_MS = 1000;
 /** An unscheduled comparison waits for this multiple of the previous one's duration. */
 const IDLE_FACTOR = 10;
 
@@ -44,12 +40,9 @@ export interface HistoryMonitorOptions extends ComparisonOptions {
   readonly timers: Timers;
   readonly logger: Logger;
   readonly store: ComparisonOptions["store"] & { readonly isLarge: boolean };
-  readonly requests: ComparisonOptions["requests"] & Pick<PeerRequests, "members">;
   /** All members, including this one. */
   readonly members: () => readonly Peer[];
   readonly isLeader: () => boolean;
-  /** Whether the store comes from a restore, and records that this member has run since. */
-  readonly hasRunSinceRestore: () => boolean;
   /** The durable record that this member has stopped because of a difference. */
   readonly mark: { readonly exists: boolean; write(): void; remove(): void };
   readonly startupWaitMs: number;
@@ -93,7 +86,6 @@ export class HistoryMonitor {
    */
   async checkBeforeJoining(): Promise<void> {
     const { id, mark } = this.#options;
-    if (this.#options.hasRunSinceRestore()) await this.#rejectOtherRestore();
     if (!mark.exists) return;
     const comparison = new HistoryComparison(this.#options);
     const { voters, localVotes, quorum } = this.#configuration();
@@ -135,24 +127,6 @@ export class HistoryMonitor {
     this.#isStopped = true;
     this.#startupTimer?.cancel();
     this.#timer?.cancel();
-  }
-
-  /**
-   * Two restores of one state have the same IDs. Raft would mix their logs, and a member of the
-   * earlier one could depose the leader with its higher term.
-   */
-  async #rejectOtherRestore(): Promise<void> {
-    const { id, mark, requests } = this.#options;
-    const { voters } = this.#configuration();
-    const denials = await Promise.all(
-      voters.map((peer) => deniesStart(requests, peer, id, { timeoutMs: RESTORE_PROBE_MS })),
-    );
-    if (!denials.includes(true)) return;
-    mark.write();
-    throw new DivergedHistory(
-      id,
-      "it has run before, but a quorum has no record of that, as after a second restore of the same backup",
-    );
   }
 
   #run(): void {

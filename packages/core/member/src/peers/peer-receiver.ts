@@ -34,6 +34,7 @@ export function createPeerReceiver(parts: PeerReceiverParts): PeerReceiver {
     },
     openSnapshot: (message, format) => incoming.open(message, format),
     isRemoved: (id) => store.members.isRemoved(id),
+    restoreId: () => store.members.restoreId,
     reportUnreachable: (id) => {
       appends.countUnreachable(id);
       loop.reportUnreachable(id);

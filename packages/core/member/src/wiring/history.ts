@@ -1,7 +1,6 @@
 /** Creates the components that compare this member's history with its peers'. */
 
 import { DivergenceMark } from "@kvorum/storage";
-import { hasRestoreMark } from "@kvorum/store";
 import type { AlarmProposals } from "../cluster/alarm-proposals.ts";
 import { CompactionHashCheck } from "../history/compaction-hash-check.ts";
 import { HistoryMonitor, STARTUP_WAIT_MS } from "../history/history-monitor.ts";
@@ -36,9 +35,6 @@ export function createHistory(
     new HistoryMonitor({
       ...shared,
       mark,
-      hasRunSinceRestore: () =>
-        hasRestoreMark(store.backend) &&
-        store.members.list.some((member) => member.id === id && member.clientUrls.length > 0),
       startupWaitMs: settings.initialCorruptCheck === true ? requestTimeoutMs : STARTUP_WAIT_MS,
       corruptCheckMs: settings.corruptCheckMs,
       isGo: (peerId) => releases.isGo(peerId),

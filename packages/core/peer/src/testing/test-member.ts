@@ -97,6 +97,7 @@ export class RecordingReceiver implements PeerReceiver {
   readonly snapshotReports: string[] = [];
   readonly removed = new Set<bigint>();
   removals = 0;
+  restoreId = (): string | null => null;
   onMessages: (messages: readonly raftpb.Message[]) => void = () => {};
   onSnapshot: (message: raftpb.Message) => void = () => {};
   onFinish: (sink: MemorySink) => Promise<void> = () => Promise.resolve();

@@ -541,3 +541,38 @@ test("members advertise the snapshot format they accept, and a POST declares the
   assert.deepEqual(takes.receiver.formats, ["store-1"]);
   assert.deepEqual(plain.receiver.formats, [null]);
 });
+
+test("members of different restores exchange no messages, even on open streams", async (t) => {
+  const [a, b] = [await member(t, { id: A }), await member(t, { id: B })];
+  b.receiver.restoreId = () => "first";
+  TestMember.connect(a, b);
+  await streaming(a, b);
+  const exchange = (term: number): void => {
+    a.transport.send([vote(A, B, term)]);
+    b.transport.send([vote(B, A, term)]);
+  };
+  const termsOf = ({ receiver }: TestMember) => receiver.messages.map(({ term }) => term);
+  const arrival = (term: number) =>
+    Promise.all([a, b].map((one) => one.until("it arrives", () => termsOf(one).includes(term))));
+  exchange(1);
+  await arrival(1);
+
+  let checksCount = 0;
+  a.receiver.restoreId = () => {
+    checksCount++;
+    queueMicrotask(() => a.receiver.notes.changed());
+    return "second";
+  };
+  exchange(2);
+  await a.receiver.notes.until(
+    () => "both directions are checked",
+    () => checksCount === 2,
+  );
+  a.receiver.restoreId = () => "first";
+  exchange(3);
+  await arrival(3);
+  assert.deepEqual([a, b].map(termsOf), [
+    [1, 3],
+    [1, 3],
+  ]);
+});

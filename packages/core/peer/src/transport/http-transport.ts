@@ -100,7 +100,8 @@ export class HttpTransport implements PeerTransport {
           type,
           "unknown-target-peer-id": idText(to),
         });
-      } else if (!target.send(message)) this.#context.lost(to, 1);
+      } else if (this.#context.isOfOtherRestore(to) || !target.send(message))
+        this.#context.lost(to, 1);
     }
     for (const peer of this.#peers.values()) peer.flush();
   }

@@ -415,3 +415,16 @@ function rawResponse(member: TestMember, request: string): Promise<string> {
     });
   });
 }
+
+test("a member of another restore is rejected, unless it was removed or has lost its data", async (t) => {
+  const member = await start(t);
+  const statusOf = async (restoreId?: string) => {
+    const headers = restoreId === undefined ? {} : { "X-Kvorum-Restore": restoreId };
+    return (await sendRequest(member, STREAM, { headers })).status;
+  };
+  assert.equal(await statusOf("b"), 404);
+  member.receiver.restoreId = () => "a";
+  assert.deepEqual([await statusOf("a"), await statusOf("b"), await statusOf()], [404, 412, 404]);
+  member.receiver.removed.add(PEER);
+  assert.equal(await statusOf("b"), 410);
+});

@@ -17,6 +17,7 @@ import {
   gateVerdict,
   idText,
   parseId,
+  RESTORE_HEADER,
 } from "./identity.ts";
 import { isLocalType, readMessage } from "./message-codec.ts";
 import type { Peer } from "./peer.ts";
@@ -95,7 +96,7 @@ export class RaftHandler {
       return false;
     }
     const verdict = gateVerdict(identity, (name) => headerOf(request, name));
-    if (verdict === null) return true;
+    if (verdict === null) return this.#admitsRestore(request, response);
     const fields = {
       "local-member-id": identity.localText,
       "local-member-cluster-id": identity.clusterText,
@@ -110,6 +111,22 @@ export class RaftHandler {
       fields,
     );
     rejectBody(request, response, { status: 412, text: verdict, timers: this.#context.timers });
+    return false;
+  }
+
+  #admitsRestore(request: IncomingMessage, response: ServerResponse): boolean {
+    const { identity, logger, receiver, timers } = this.#context;
+    const id = parseId(headerOf(request, "x-server-from") ?? "");
+    // A removed member must still learn that it was removed.
+    if (id === null || receiver.isRemoved(id)) return true;
+    this.#context.setRestoreIdOf(id, headerOf(request, RESTORE_HEADER.toLowerCase()));
+    if (!this.#context.isOfOtherRestore(id)) return true;
+    logger.warn("rejected a member of another restore of the same backup", {
+      "local-member-id": identity.localText,
+      "remote-peer-id": idText(id),
+      hint: "replace the members of the restore that you do not want to keep",
+    });
+    rejectBody(request, response, { status: 412, text: CLUSTER_ID_MISMATCH, timers });
     return false;
   }
 

@@ -251,6 +251,7 @@ export class StreamDialer implements ResponseSink {
     const { identity, receiver, logger } = this.#context;
     if (isLocalType(message.type)) return false;
     if (message.to !== identity.localId) return false;
+    if (this.#context.isOfOtherRestore(this.#peerId)) return false;
     if (message.from !== this.#peerId && receiver.isRemoved(message.from)) return false;
     if (message.type !== raftpb.MessageType.MsgSnap) return true;
     logger.warn("dropped a snapshot message that has no database", this.#fields());

@@ -11,7 +11,7 @@ import { assert, parseVersion } from "@kvorum/base";
 import { CachingResolver } from "@kvorum/net";
 import { type TransportLimits, transportLimits } from "../limits.ts";
 import type { PeerReceiver } from "../transport-port.ts";
-import { type Identity, idText, requestHeaders } from "./identity.ts";
+import { type Identity, idText, RESTORE_HEADER, requestHeaders } from "./identity.ts";
 import type { HttpTransportOptions, PeerLogger, PeerObserver } from "./transport-options.ts";
 
 const SILENT: PeerObserver = {
@@ -39,8 +39,9 @@ export class TransportContext {
   readonly observer: PeerObserver;
   readonly limits: TransportLimits;
   readonly dialTimeoutMs: number;
-  /** The headers sent with every request to a Raft path. */
-  readonly requestHeaders: Readonly<Record<string, string>>;
+  readonly #fixedHeaders: Readonly<Record<string, string>>;
+  /** From each peer's last request. */
+  readonly #restoreIds = new Map<bigint, string>();
   readonly #sockets = new Set<Socket>();
   readonly #unreachable = new Set<bigint>();
   #isReporting = false;
@@ -69,11 +70,30 @@ export class TransportContext {
     this.observer = options.observer ?? SILENT;
     this.limits = transportLimits(options.limits ?? {});
     this.dialTimeoutMs = this.limits.dialTimeoutMs + options.electionTimeoutMs;
-    this.requestHeaders = requestHeaders(
+    this.#fixedHeaders = requestHeaders(
       this.identity,
       options.peerUrls,
       options.snapshotFormat ?? null,
     );
+  }
+
+  /** The headers sent with every request to a Raft path. */
+  get requestHeaders(): Readonly<Record<string, string>> {
+    const restoreId = this.receiver.restoreId?.() ?? null;
+    return restoreId === null
+      ? this.#fixedHeaders
+      : { ...this.#fixedHeaders, [RESTORE_HEADER]: restoreId };
+  }
+
+  setRestoreIdOf(id: bigint, restoreId: string | undefined): void {
+    if (restoreId === undefined) this.#restoreIds.delete(id);
+    else this.#restoreIds.set(id, restoreId);
+  }
+
+  /** The local ID can become known while a stream is open, so this is also checked for each message. */
+  isOfOtherRestore(id: bigint): boolean {
+    const theirs = this.#restoreIds.get(id);
+    return theirs !== undefined && theirs !== (this.receiver.restoreId?.() ?? theirs);
   }
 
   get isStopped(): boolean {

@@ -3,6 +3,9 @@ import { test } from "node:test";
 import { AssertionError, bytesToUtf8, utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
 import { encodeConfChangeContext } from "../membership/member-json.ts";
+import { readMembership } from "../membership/members.ts";
+import { decodeSnapshotTree, encodeSnapshotTree } from "../membership/snapshot-tree.ts";
+import { writeRestoreMark } from "../mvcc/restore-mark.ts";
 import { bytes, StoreHarness, show } from "../testing/store-harness.ts";
 
 const { NOSPACE, CORRUPT, NONE } = etcdserverpb.AlarmType;
@@ -328,6 +331,44 @@ test("apply() of v2 requests sets attributes, the cluster version and keys", () 
   // Adding the member, setting its attributes and setting the version used the first three v2 store
   // indexes.
   assert.deepEqual([keyspace.node.value, keyspace.node.modifiedIndex], ["v", 4]);
+});
+
+test("only the first publication in a restored cluster identifies the restore", () => {
+  const fresh = (isRestored: boolean) => {
+    const h = new StoreHarness();
+    addMember(h, 5n, "http://a:1");
+    addMember(h, 6n, "http://b:1");
+    if (isRestored) writeRestoreMark(h.store.backend);
+    return h;
+  };
+  const publish = (h: StoreHarness, ID: bigint, clientUrls = ["http://c:1"]) => {
+    const clusterMemberAttrSet = { memberID: 5n, memberAttributes: { name: "m", clientUrls } };
+    h.applyData(etcdserverpb.encodeInternalRaftRequest({ header: { ID }, clusterMemberAttrSet }));
+    return h.store.members.restoreId;
+  };
+  const h = fresh(true);
+  h.apply({ clusterVersionSet: { ver: "3.7.0" } });
+  assert.deepEqual([publish(h, 0xan, []), publish(h, 0xbn)], ["a", "a"]);
+  h.reopen();
+  assert.equal(h.store.members.restoreId, "a");
+
+  const follower = fresh(true);
+  const tree = encodeSnapshotTree(readMembership(h.store.backend));
+  follower.store.members.replace(decodeSnapshotTree(tree));
+  follower.store.members.replace({ members: [], removedIds: [], clusterVersion: null });
+  assert.equal(follower.store.members.restoreId, "a");
+
+  const old = fresh(true);
+  old.applyData(v2("PUT", "/0/version", "3.5.0"));
+  assert.equal(old.store.members.restoreId, null);
+  old.applyData(v2("PUT", "/0/members/5/attributes", '{"name":"m"}'));
+  assert.equal(old.store.members.restoreId, "9");
+
+  // The others may have recorded the first publication, as this member could not.
+  const late = fresh(false);
+  assert.equal(publish(late, 0xan), null);
+  writeRestoreMark(late.store.backend);
+  assert.equal(publish(late, 0xbn), null);
 });
 
 test("apply() ignores invalid v2 requests for cluster metadata", () => {

@@ -292,6 +292,8 @@ export class Applier {
       case RequestField.CLUSTER_VERSION_SET:
       case RequestField.CLUSTER_MEMBER_ATTR_SET:
       case RequestField.DOWNGRADE_INFO_SET:
+        if (parser.field === RequestField.CLUSTER_MEMBER_ATTR_SET)
+          this.#parts.members.identifyRestore(this.#requestId);
         this.#cluster.applySetter(parser.field, parser.body);
         return this.#respond(EMPTY_BYTES);
       case RequestField.DOWNGRADE_VERSION_TEST:
@@ -479,6 +481,7 @@ export class Applier {
   #applyV2({ data, index }: CommittedEntry): ApplyOutcome {
     const { id, command } = decodeV2Request(data!);
     const fault = this.#cluster.faultOf(command);
+    if (command.kind === "attributes") this.#parts.members.identifyRestore(id);
     const keyspace = this.#cluster.applyV2(command, index);
     return { ...EMPTY_ENTRY, requestId: id, response: this.#respond(EMPTY_BYTES), keyspace, fault };
   }

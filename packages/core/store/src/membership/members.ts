@@ -25,6 +25,7 @@ import { RequestError, raftpb } from "@kvorum/proto";
 import type { Backend, BucketName } from "../backend-port.ts";
 import type { MembershipCommands } from "../interfaces.ts";
 import { JsonError, parseJson } from "../json-text.ts";
+import { hasRestoreMark, readRestoreId, writeRestoreId } from "../mvcc/restore-mark.ts";
 import { clusterVersionOf } from "./cluster-version-text.ts";
 import {
   type ConfChangeContext,
@@ -69,6 +70,7 @@ export class Members implements MembershipCommands {
   #rejectedVersion: string | null = null;
   /** Target version of the downgrade in progress. */
   #downgradeTarget: string | null = null;
+  #restoreId: string | null = null;
 
   /** @throws CorruptionError if a stored record cannot be decoded. */
   constructor(options: MembersOptions) {
@@ -111,6 +113,11 @@ export class Members implements MembershipCommands {
     return this.#downgradeTarget;
   }
 
+  /** See restore-mark.ts. Null if it is unknown, or if the cluster was not restored. */
+  get restoreId(): string | null {
+    return this.#restoreId;
+  }
+
   /** Reloads the membership from `backend`, for example after a snapshot is installed. */
   reload(backend: MembershipRows): void {
     this.#backend = backend;
@@ -128,6 +135,7 @@ export class Members implements MembershipCommands {
    * snapshot.
    */
   replace(state: MembershipState): void {
+    if (state.restoreId !== undefined) this.#setRestoreId(state.restoreId);
     for (const member of this.list) this.#delete("members", member.id);
     for (const id of this.removedIds) this.#delete("members_removed", id);
     this.#members.clear();
@@ -213,6 +221,13 @@ export class Members implements MembershipCommands {
     }
   }
 
+  /** A request ID contains the time, so it differs between restores. */
+  identifyRestore(requestId: bigint): void {
+    if (this.#restoreId !== null || !hasRestoreMark(this.#backend)) return;
+    if (this.list.some(({ clientUrls }) => clientUrls.length > 0)) return;
+    this.#setRestoreId(requestId.toString(16));
+  }
+
   setAttributes(attributes: { id: bigint; name: string; clientUrls: readonly string[] }): void {
     const { id, name, clientUrls } = attributes;
     const known = this.#members.get(id);
@@ -240,6 +255,11 @@ export class Members implements MembershipCommands {
     this.#backend.put("members", idKey(member.id), encodeMember(member));
   }
 
+  #setRestoreId(id: string): void {
+    this.#restoreId = id;
+    writeRestoreId(this.#backend, id);
+  }
+
   #delete(bucket: BucketName, id: bigint): void {
     this.#backend.delete(bucket, idKey(id));
   }
@@ -259,6 +279,7 @@ export class Members implements MembershipCommands {
   }
 
   #restore(): void {
+    this.#restoreId = readRestoreId(this.#backend);
     const everything = { start: EMPTY_BYTES, end: null };
     this.#backend.scan("members", everything, (key, value) => {
       const id = idOfKey("members", key);
@@ -346,6 +367,6 @@ export function readMembership(view: Pick<Backend, "get" | "scan">): MembershipS
       delete: reject,
     },
   });
-  const { list, removedIds, clusterVersion } = members;
-  return { members: list, removedIds, clusterVersion };
+  const { list, removedIds, clusterVersion, restoreId } = members;
+  return { members: list, removedIds, clusterVersion, ...(restoreId !== null && { restoreId }) };
 }

@@ -32,6 +32,8 @@ export interface MembershipState {
   readonly removedIds: readonly bigint[];
   /** The cluster version as a full semver string, or null if it has not been decided yet. */
   readonly clusterVersion: string | null;
+  /** See `Members.restoreId`. A bbolt file lacks it, and Go etcd ignores it in a tree. */
+  readonly restoreId?: string;
 }
 
 export interface SnapshotTree extends MembershipState {
@@ -77,8 +79,10 @@ export function encodeSnapshotTree(
   const root = node("/", "", `{"0":${directory("/0", cluster)},${others}}`);
   const history = keyspace === null ? "" : `"WatcherHub":${encodeKeyspaceHistory(keyspace)},`;
   const index = keyspace?.index ?? 0;
+  const restore =
+    state.restoreId === undefined ? "" : `"KvorumRestoreId":${jsonString(state.restoreId)},`;
   return utf8ToBytes(
-    `{"Root":${root},${history}"CurrentIndex":${index},"CurrentVersion":${TREE_VERSION}}`,
+    `{"Root":${root},${history}${restore}"CurrentIndex":${index},"CurrentVersion":${TREE_VERSION}}`,
   );
 }
 
@@ -115,7 +119,9 @@ function readTree(store: JsonRecord): SnapshotTree {
   removedIds.sort((a, b) => (a < b ? -1 : 1));
   const version = cluster.get("version");
   const keyspace = keyspaceImageOf(store);
+  const restoreId = store["KvorumRestoreId"];
   return {
+    ...(typeof restoreId === "string" && { restoreId }),
     members,
     removedIds,
     clusterVersion: version === undefined ? null : textOf(version, "version"),

@@ -324,7 +324,7 @@ test("the snapshots of a member whose two clocks are behind expire no sooner tha
   slow.full();
   // From here on, `slow` has the clocks of another member.
   slow.write(0, 100);
-  slow.peerOffsetsMs = [-100 * HOUR_MS];
+  slow.peerOffsetsMs = [];
   slow.write(0, 23);
   assert.equal((await clean(slow, 24)).removedCount, 0);
   slow.write(0, 1);

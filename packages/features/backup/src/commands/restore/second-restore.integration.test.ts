@@ -4,6 +4,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
+import { until } from "@kvorum/base/testing";
 import { Etcd } from "@kvorum/library";
 import { kvorumServer, MemberProcess, repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
 import { backupJson } from "../testing/backup-commands.ts";
@@ -28,22 +29,34 @@ test("a member of an earlier restore of the same state does not join the later o
   const save = [`--endpoints=${a.clientUrl}`, "--dial-timeout=60s", "snapshot", "save", file];
   await promisify(execFile)(join(repositoryRoot, "bin/etcdctl"), save);
   await a.kill();
+  const cluster = `--initial-cluster=${[a, b, c].map((one) => `${one.name}=${one.peerUrl}`)}`;
   const restoreAndStart = async (member: MemberProcess) => {
     const { name, dataDirectory, peerUrl } = member;
     rmSync(dataDirectory, { recursive: true, force: true });
     await backupJson(
       ...["restore", `--from=${file}`, `--data-dir=${dataDirectory}`, `--name=${name}`],
       `--initial-advertise-peer-urls=${peerUrl}`,
-      `--initial-cluster=${[a, b, c].map((one) => `${one.name}=${one.peerUrl}`)}`,
+      cluster,
     );
     await member.start();
   };
 
-  await Promise.all([a, b].map(restoreAndStart));
-  await Promise.all([a.stop(), b.stop()]);
   await Promise.all([a, c].map(restoreAndStart));
-  await etcd.put("key", "second");
-  await assert.rejects(b.start());
-  assert.match(b.output, /second restore of the same backup/);
-  assert.equal(await etcd.get("key"), "second");
+  await etcd.put("old", "first");
+  // This member learns from a snapshot which restore it belongs to.
+  b.flags = [cluster, "--initial-cluster-state=existing"];
+  await b.start();
+  await Promise.all([a, b, c].map((member) => member.stop()));
+  await Promise.all([a, c].map(restoreAndStart));
+  await etcd.put("new", "second");
+  await Promise.all([a.stop(), c.stop()]);
+
+  // These two would be a quorum.
+  const started = a.start();
+  b.start().catch(() => {
+    // It is killed before it has a quorum.
+  });
+  await until(() => [a, b].every(({ output }) => output.includes("a member of another restore")));
+  await Promise.all([started, c.start()]);
+  assert.deepEqual([await etcd.get("old"), await etcd.get("new")], [null, "second"]);
 });
