@@ -21,10 +21,12 @@ async function uploadDuringScan(t: TestContext, shown: (upload: object) => objec
   writeFileSync(join(folder, "package/package.json"), '{"name":"kvorum","version":"1.2.3"}');
   execFileSync("tar", ["-czf", "kvorum-1.2.3.tgz", "package"], { cwd: folder });
   let upload: object | null = null;
-  const registry = createServer(async (request, response) => {
+  const registry = createServer((request, response) => {
     if (request.method === "PUT") {
-      upload = (await json(request)) as object;
-      response.writeHead(409).end('{"error":"Cannot publish over previously staged version"}');
+      void json(request).then((body) => {
+        upload = body as object;
+        response.writeHead(409).end('{"error":"Cannot publish over previously staged version"}');
+      });
     } else if (upload === null) response.writeHead(404).end("{}");
     else response.end(JSON.stringify(shown(upload)));
   });
@@ -34,7 +36,7 @@ async function uploadDuringScan(t: TestContext, shown: (upload: object) => objec
   writeFileSync(join(folder, "npmrc"), `//${host}/:_authToken=test\n`);
   const release = { version: "1.2.3", folder, npmRegistry: `http://${host}`, hasProvenance: false };
   const module = pathToFileURL(join(repositoryRoot, "scripts/release/publish/npm.mjs"));
-  const program = `const { npmUpload } = await import("${module}");
+  const program = `const { npmUpload } = await import(process.argv[1]);
     npmUpload("kvorum", ${JSON.stringify(release)}, ".").upload();`;
   const env = {
     PATH: process.env["PATH"],
@@ -42,7 +44,7 @@ async function uploadDuringScan(t: TestContext, shown: (upload: object) => objec
     NPM_CONFIG_CACHE: join(folder, "cache"),
     NPM_CONFIG_UPDATE_NOTIFIER: "false",
   };
-  await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program], {
+  await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program, module.href], {
     cwd: folder,
     env,
   });
