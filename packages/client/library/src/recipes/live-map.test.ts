@@ -67,6 +67,20 @@ test("LiveMap skips binary keys", async () => {
   map.close();
 });
 
+test("LiveMap skips the values that its codec rejects, whether or not they are UTF-8", async () => {
+  const { store } = new SmallEtcd().connect();
+  await store.bytes().put("f/binary", Uint8Array.of(0xff));
+  await store.put("f/json", "1");
+  await store.put("f/text", "é");
+  const options = { onUnreadable: () => {} };
+  const text = await LiveMap.open(store, { prefix: "f/" }, options);
+  const json = await LiveMap.open(store.json(), { prefix: "f/" }, options);
+  text.close();
+  json.close();
+  assert.deepEqual([...text.errors.keys()], ["f/binary"]);
+  assert.deepEqual([...json.errors.keys()], ["f/binary", "f/text"]);
+});
+
 test("a closed LiveMap leaks no listener on the caller's signal", async () => {
   const { store } = new SmallEtcd().connect();
   const { signal } = new AbortController();

@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import { equalBytes } from "@kvorum/base";
 import {
   aliased,
@@ -311,8 +312,9 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
 
   #apply(updates: readonly Update<Value>[], revision: number): void {
     const errors: ValueError[] = [];
+    const isText = this.#store.hasTextCodec;
     for (const { key, entry, revision: eventRevision } of updates) {
-      const error = entry === null ? null : decodingError(ownBytes(entry));
+      const error = entry === null ? null : decodingError(ownBytes(entry), isText);
       if (error !== null) {
         this.#errors.set(key, error);
         this.#unreadable.set(key, entry!);
@@ -346,7 +348,9 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
   }
 }
 
-function decodingError(entry: Entry<unknown>): ValueError | null {
+function decodingError(entry: Entry<unknown>, isText: boolean): ValueError | null {
+  // This allocates no string.
+  if (isText && isUtf8(entry.valueBytes)) return null;
   try {
     void entry.value;
     return null;
