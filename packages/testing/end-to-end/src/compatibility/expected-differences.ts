@@ -51,4 +51,8 @@ export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
       /^test failed: .*\b(giveRole|takeRole|allow|forbid|finish|giveBack) is not a function/s,
     reason: "the library's deprecated aliases were removed",
   },
+  {
+    finding: /^chart upgrade .*ETCD_AUDIT_MODE\nwas: "?drop/,
+    reason: "the audit log dropped records by default",
+  },
 ];
