@@ -17,8 +17,6 @@ function makeTable(last: string): Uint8Array {
 
 /** Below this size, the native decoder's call overhead outweighs its speed. */
 const LONG_TEXT_BYTES = 192;
-/** A multiple of four. */
-const PIECE_CHARS = 48 * 1024;
 
 /**
  * Decodes base64 given as ASCII bytes. Returns null if the input is invalid. The result may share its
@@ -33,24 +31,19 @@ export function decodeBase64(text: Uint8Array): Uint8Array | null {
 }
 
 /**
- * Decodes base64 with Node's native decoder. That decoder skips invalid characters, so the result
- * is accepted only if re-encoding it reproduces the input. This is the case for canonical standard
- * base64, which clients normally send. The input is decoded in chunks that fit the CPU cache, which
- * is three times as fast for one megabyte.
+ * Decodes padded standard base64, which clients normally send. Returns null for other input. The native
+ * decoder skips whitespace, but then writes fewer bytes.
  */
 function decodeNatively(text: Uint8Array): Uint8Array | null {
   const source = Buffer.from(text.buffer, text.byteOffset, text.length);
-  const bytes = Buffer.allocUnsafe((text.length / 4) * 3);
-  let length = 0;
-  for (let start = 0; start < text.length; start += PIECE_CHARS) {
-    // If an earlier chunk decoded to too few bytes, there was padding in the middle of the input.
-    if (length * 4 !== start * 3) return null;
-    const chunk = source.toString("latin1", start, start + PIECE_CHARS);
-    const end = length + bytes.write(chunk, length, "base64");
-    if (bytes.toString("base64", length, end) !== chunk) return null;
-    length = end;
+  const padding = text.at(-1) !== 0x3d ? 0 : text.at(-2) === 0x3d ? 2 : 1;
+  const bytes = Buffer.allocUnsafe((text.length / 4) * 3 - padding);
+  try {
+    const { read, written } = bytes.setFromBase64(source.toString("latin1"));
+    return read === text.length && written === bytes.length ? bytes : null;
+  } catch {
+    return null;
   }
-  return bytes.subarray(0, length);
 }
 
 function decodeSlowly(text: Uint8Array): Uint8Array | null {

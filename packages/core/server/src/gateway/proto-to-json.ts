@@ -29,14 +29,36 @@ function escapeChar(char: string): string {
 
 function messageToJson(descriptor: MessageDescriptor, message: object): string {
   const values = message as { readonly [local: string]: unknown };
-  let text = "{";
-  for (const field of descriptor.fields) {
-    const member = memberToJson(field, values[field.local]);
-    if (member === "") continue;
-    if (text.length > 1) text += ",";
-    text += member;
+  let text = "";
+  for (const { field, first, later } of membersOf(descriptor)) {
+    const value = values[field.local];
+    if (!isLeftOut(field, value))
+      text += (text === "" ? first : later) + contentToJson(field, value);
   }
-  return `${text}}`;
+  return text === "" ? "{}" : `${text}}`;
+}
+
+/** A field, with the text before its value as the first member of an object and as a later one. */
+interface Member {
+  readonly field: FieldDescriptor;
+  readonly first: string;
+  readonly later: string;
+}
+
+const members = new Map<MessageDescriptor, readonly Member[]>();
+
+function membersOf(descriptor: MessageDescriptor): readonly Member[] {
+  return (
+    members.get(descriptor) ?? members.getOrInsert(descriptor, descriptor.fields.map(toMember))
+  );
+}
+
+function toMember(field: FieldDescriptor): Member {
+  return {
+    field,
+    first: ['{"', field.name, '":'].join(""),
+    later: [',"', field.name, '":'].join(""),
+  };
 }
 
 /**
@@ -44,15 +66,14 @@ function messageToJson(descriptor: MessageDescriptor, message: object): string {
  * an empty string if the field is absent.
  */
 export function fieldToJson(field: FieldDescriptor, message: object): string {
-  return memberToJson(field, (message as { readonly [local: string]: unknown })[field.local]);
+  const value = (message as { readonly [local: string]: unknown })[field.local];
+  return isLeftOut(field, value) ? "" : `"${field.name}":${contentToJson(field, value)}`;
 }
 
-function memberToJson(field: FieldDescriptor, value: unknown): string {
-  if (isLeftOut(field, value)) return "";
-  const json = field.repeated
+function contentToJson(field: FieldDescriptor, value: unknown): string {
+  return field.repeated
     ? listToJson(field, value as readonly unknown[])
     : valueToJson(field, value);
-  return `"${field.name}":${json}`;
 }
 
 function listToJson(field: FieldDescriptor, list: readonly unknown[]): string {
