@@ -88,12 +88,12 @@ export function formatGoFloat(value: number): string {
   if (value === Number.POSITIVE_INFINITY) return "+Inf";
   if (value === Number.NEGATIVE_INFINITY) return "-Inf";
   if (value === 0) return "0";
+  // Go uses exponent notation if the exponent is below -4 or at least 6. In between, JavaScript's
+  // shortest representation matches Go's.
+  if (Math.abs(value) >= 1e-4 && Math.abs(value) < 1e6) return String(value);
   const text = value.toExponential();
   const mark = text.indexOf("e");
   const exponent = Number(text.slice(mark + 1));
-  // Go uses exponent notation if the exponent is below -4 or at least 6. In between, JavaScript's
-  // shortest representation matches Go's.
-  if (exponent >= -4 && exponent < 6) return String(value);
   const digits = String(Math.abs(exponent)).padStart(2, "0");
   return `${text.slice(0, mark)}e${exponent < 0 ? "-" : "+"}${digits}`;
 }
