@@ -37,6 +37,8 @@ interface Feed {
   readonly watch: Watch<unknown>;
   /** The revision up to which the watch has reported every change. */
   revision: number;
+  /** The highest revision for which progress has been requested since the last response. */
+  requestedRevision: number;
 }
 
 /** Keeps a `CatalogView` up to date with one watch per prefix. During an outage the view keeps its state. */
@@ -101,7 +103,7 @@ export class CatalogFollower<
       this.#waiters.add(waiter);
       allowManyListeners(signal);
       signal.addEventListener("abort", waiter.resolve);
-      this.#requestProgress();
+      this.#requestProgress(revision);
     });
   }
 
@@ -109,15 +111,25 @@ export class CatalogFollower<
    * Requests a progress notification on each watch that has not reached `revision`, because a write
    * outside the watched prefix produces no event.
    */
-  #requestProgress(revision = Number.POSITIVE_INFINITY): void {
-    for (const feed of this.#feeds) if (feed.revision < revision) feed.watch.requestProgress();
+  #requestProgress(revision: number): void {
+    for (const feed of this.#feeds) {
+      if (Math.max(feed.revision, feed.requestedRevision) >= revision) continue;
+      feed.requestedRevision = revision;
+      feed.watch.requestProgress();
+    }
+    this.#repeatProgressRequests();
+  }
+
+  #repeatProgressRequests(): void {
     if (this.#isRequestingProgress) return;
     this.#isRequestingProgress = true;
     // The server ignores the request while a watch is catching up.
     this.#store.ports.timers.after(PROGRESS_INTERVAL_MS, () => {
       this.#isRequestingProgress = false;
       const isNeeded = this.#waiters.size + this.#pending.length > 0;
-      if (isNeeded && !this.#store.closing.aborted) this.#requestProgress();
+      if (!isNeeded || this.#store.closing.aborted) return;
+      for (const { watch } of this.#feeds) watch.requestProgress();
+      this.#repeatProgressRequests();
     });
   }
 
@@ -135,6 +147,7 @@ export class CatalogFollower<
     this.#feeds = prefixes.map((prefix) => ({
       watch: this.#store.follow({ prefix }, loaded, { signal: stop.signal }),
       revision: loaded,
+      requestedRevision: 0,
     }));
     try {
       await Promise.race([
@@ -159,6 +172,8 @@ export class CatalogFollower<
     for await (const { revision, changes } of feed.watch.revisions()) {
       if (signal.aborted) return;
       feed.revision = Math.max(feed.revision, revision);
+      // The server may have ignored the request, or responded with an older revision.
+      feed.requestedRevision = 0;
       if (changes.length > 0) this.#pending.push({ revision, changes });
       if (this.#isFlushScheduled) continue;
       this.#isFlushScheduled = true;
