@@ -22,6 +22,7 @@ import { IndexTable, type KeySummary } from "../kv/index-table.ts";
 import { listKeys } from "../kv/listing.ts";
 import { ListingCache } from "../kv/listing-cache.ts";
 import type { KvOperation } from "../kv/plan.ts";
+import { Summaries } from "../kv/summaries.ts";
 import { transact } from "../kv/transact.ts";
 import { KV_SMALL_VALUE_BYTES, MAX_CACHED_LISTING_BYTES } from "../limits.ts";
 
@@ -45,6 +46,7 @@ interface KvReads {
   readonly indexes: IndexTable;
   readonly watches: ChangeWatches;
   readonly listings: ListingCache;
+  readonly summaries: Summaries;
 }
 
 const INDEX_FLOOR = ofKey(Buffer.from(INDEX_FLOOR_KEY));
@@ -53,7 +55,13 @@ export function kvRoutes(host: ExtensionHost, blocking: BlockingQueries): Route[
   const listings = new ListingCache(
     Math.min(MAX_CACHED_LISTING_BYTES, host.httpBuffers.maxJoinedBytes / 4),
   );
-  const reads = { blocking, indexes: new IndexTable(), watches: new ChangeWatches(), listings };
+  const reads = {
+    blocking,
+    indexes: new IndexTable(),
+    watches: new ChangeWatches(),
+    listings,
+    summaries: new Summaries(host),
+  };
   return [
     {
       method: "GET",
@@ -74,7 +82,7 @@ export function kvRoutes(host: ExtensionHost, blocking: BlockingQueries): Route[
 
 async function get(
   request: ConsulRequest,
-  { blocking, indexes, watches, listings }: KvReads,
+  { blocking, indexes, watches, listings, summaries }: KvReads,
 ): Promise<Reply> {
   const { budget, calls, query, target } = request;
   const keysOnly = query.has("keys");
@@ -96,9 +104,9 @@ async function get(
       const { revision } = await openView(calls, permitted, { stale: query.isStale });
       // The permissions must not be older than the view.
       const intervals = await readableParts();
-      const summary = await calls.host.runSliced(
-        summarize(calls.host, [...intervals, ...floor], revision),
-      );
+      const summary = await (isPrefix
+        ? summaries.get([...intervals, ...floor], revision)
+        : summaries.scan(intervals, revision));
       // A compaction discards deletions, so any compacted revision may have deleted a key. The
       // exception is a single key that still has a change.
       const horizon =
@@ -167,24 +175,6 @@ async function readSmallValue(
     if (isProblem(error, "ResponseTooLarge")) return null;
     throw error;
   }
-}
-
-function* summarize(
-  { replica }: ExtensionHost,
-  intervals: readonly Interval[],
-  revision: number,
-): Generator<void, KeySummary> {
-  let [newestChange, liveCount, liveRevision] = [1, 0, 0];
-  for (const { start, end } of intervals) {
-    for (let from: Uint8Array | null = start; from !== null; yield) {
-      const step = replica.keys.newestChange({ start: from, end }, revision);
-      newestChange = Math.max(newestChange, step.revision);
-      liveCount += step.liveCount;
-      liveRevision = Math.max(liveRevision, step.liveRevision);
-      from = step.next;
-    }
-  }
-  return { newestChange, liveCount, liveRevision };
 }
 
 const PUT_VERBS = [
