@@ -204,8 +204,7 @@ class Decoder {
         this.output.tag(field.number, 2);
         mark = this.output.openLength();
       }
-      const value = this.#number(field);
-      if (value !== null) this.output.bigint(value);
+      this.output.bigint(this.#number(field));
     }
     if (mark >= 0) this.output.closeLength(mark);
     this.#position++;
@@ -234,7 +233,7 @@ class Decoder {
         break;
       default: {
         const value = this.#number(field);
-        if (value === null || (value === 0n && !isShown)) break;
+        if (value === 0n && !isShown) break;
         this.output.tag(field.number, 0);
         this.output.bigint(value);
       }
@@ -247,8 +246,8 @@ class Decoder {
     this.output.lengthDelimited(value);
   }
 
-  /** Reads a boolean, integer or enum. Returns null for another spelling of an enum's zero value. */
-  #number(field: FieldDescriptor): bigint | null {
+  /** Reads a boolean, integer or enum. */
+  #number(field: FieldDescriptor): bigint {
     const start = this.#skipBlanks();
     const first = this.#text[start]!;
     const end = this.#skipValue();
@@ -264,7 +263,8 @@ class Decoder {
         if (name === null) throw this.#badString(start);
         const values = field.values!;
         if (Object.hasOwn(values, name)) return BigInt(values[name]!);
-        if (name === "" || values[name.toUpperCase()] === 0) return null;
+        // etcd ignores these names, which has the intended result unless they are in a list.
+        if (!field.repeated && (name === "" || values[name.toUpperCase()] === 0)) return 0n;
         throw this.#mistake(
           start,
           `${field.name} must be one of ${Object.keys(values).join(", ")}`,

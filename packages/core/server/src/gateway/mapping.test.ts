@@ -115,6 +115,10 @@ test("a misspelled field or enum name is rejected, unless it cannot change the r
     assert.equal(field(json, "limit"), expected, json);
   const watch = read("WatchCreateRequest", '{"filters":["NODELETE",0]}');
   assert.deepEqual((watch as etcdserverpb.WatchCreateRequest).filters, [1, 0]);
+  assert.equal(
+    read("WatchCreateRequest", '{"filters":["noput"]}'),
+    "proto: (line 1:13): filters must be one of NOPUT, NODELETE",
+  );
 });
 
 test("integers accept integral numbers and strings, but not fractions, whitespace or overflow", () => {
