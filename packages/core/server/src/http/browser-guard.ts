@@ -9,6 +9,9 @@ import type { ServerConfig } from "../config/server-config.ts";
 /** Suffixes that no attacker can register in public DNS. */
 const PRIVATE_SUFFIX = /\.(localhost|local|internal|svc)$/;
 
+/** Clients whose User-Agent starts like a browser's. Perl's Net::Etcd uses AnyEvent::HTTP. */
+const LIBRARY_AGENT = /PowerShell\/|AnyEvent-HTTP\//;
+
 export const FOREIGN_ORIGIN =
   "requests from pages on other origins are rejected unless --cors names the origin";
 
@@ -91,7 +94,7 @@ export function isSameOrigin(request: BrowserRequest): boolean {
  */
 function isFromBrowser(request: BrowserRequest): boolean {
   const agent = request.header("user-agent") ?? "";
-  if (agent.startsWith("Mozilla/") && !agent.includes("PowerShell/")) return true;
+  if (agent.startsWith("Mozilla/") && !LIBRARY_AGENT.test(agent)) return true;
   return (
     request.header("accept-language") !== undefined &&
     request.header("sec-fetch-mode") === undefined

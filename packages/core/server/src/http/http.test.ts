@@ -342,6 +342,8 @@ test("without --cors, no other site's page can use etcd's APIs, and other client
         null,
       ],
       [{ ...rebound, "User-Agent": "Mozilla/5.0 (Windows NT) WindowsPowerShell/5.1" }, null],
+      [{ ...rebound, "User-Agent": "Mozilla/5.0 (compatible; U; AnyEvent-HTTP/2.25)" }, null],
+      [{ ...rebound, "User-Agent": "Mozilla/5.0 PowerShell/7", "Accept-Language": "en" }, 421],
     ];
     const upgrade = {
       Connection: "Upgrade, close",
