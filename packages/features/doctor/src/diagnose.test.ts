@@ -196,6 +196,7 @@ const cases: readonly (readonly [expected: string, change: Change])[] = [
   ["warning The learner m1 lags behind", { before: { appliedIndex: 1 }, after: { appliedIndex: 2 }, cluster: { memberList: learners } }],
   ["warning The learner m1 lags behind", { after: { learnerLagSeconds: 31, "link:4": 1 }, cluster: { memberList: learners } }],
   ["warning The learner m1 lags behind", { after: readMetrics("kvorum_learner_lag_seconds +Inf").values, cluster: { memberList: learners } }],
+  ["warning The voter m1 has not joined the restored cluster", { cluster: { memberList: [{ ...list[0]!, clientUrls: [] }, ...list.slice(1)] } }],
   ["warning m1 advertises a loopback address", { cluster: { memberList: [{ ...list[0]!, clientUrls: ["http://localhost:2379"] }, ...list.slice(1)] } }],
   ["warning The members have different quotas", { after: { quotaBytes: 8 * GIB } }],
   ["warning m1 is running out of memory", { after: { residentBytes: 3.9 * GIB } }],

@@ -187,6 +187,18 @@ function checkList(evidence: Evidence, report: Report, list: readonly ListedMemb
       commands: [clusterCommand(evidence, `member remove ${id}`)],
     });
   }
+  // A restore names every member, but only the member itself publishes its client URLs.
+  for (const { name, clientUrls } of voters) {
+    if (name === "" || clientUrls.length > 0) continue;
+    report.find({
+      severity: "warning",
+      summary: `The voter ${name} has not joined the restored cluster`,
+      evidence: "It has published no client URL.",
+      cause: "It counts toward the quorum, so the cluster tolerates fewer failures.",
+      advice: "Finish the restore on its host. If it already runs, read its log, and replace it.",
+      commands: [replaceCommand(name)],
+    });
+  }
   if (voters.length % 2 === 0 && unstarted.length === 0) {
     report.find({
       severity: "warning",
