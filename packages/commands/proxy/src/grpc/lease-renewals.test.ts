@@ -84,3 +84,27 @@ test("renewals that arrive while a request is in flight share the next request",
     [60, 0, 0],
   );
 });
+
+test("a lease can be renewed again after a response, and after a failure", async () => {
+  let read = Promise.withResolvers<unknown>();
+  const { renewals } = renewalsOver(() => {
+    read = Promise.withResolvers();
+    return read.promise;
+  });
+  const renew = async (finish: () => void): Promise<unknown> => {
+    let outcome: unknown = "pending";
+    renewals.renew(7n).then(
+      ({ TTL }) => (outcome = TTL),
+      ({ message }) => (outcome = message),
+    );
+    await settle();
+    finish();
+    await settle();
+    return outcome;
+  };
+  const respond = () => read.resolve({ done: false, value: { ID: 7n, TTL: 60 } });
+  const outcomes = [];
+  for (const finish of [respond, respond, () => read.reject(new Error("denied")), respond])
+    outcomes.push(await renew(finish));
+  assert.deepEqual(outcomes, [60, 60, "denied", 60]);
+});

@@ -121,6 +121,20 @@ test("a misspelled field or enum name is rejected, unless it cannot change the r
   );
 });
 
+test("only an empty value excuses a misspelled field", () => {
+  const txn = (value: string) => typeof read("TxnRequest", `{"Compare":${value}}`);
+  for (const value of ["[]", "[ ]", "{}", '"0"']) assert.equal(txn(value), "object", value);
+  for (const value of ["10", "0.5", '[{"key":"YQ=="}]', '{"key":"YQ=="}'])
+    assert.equal(txn(value), "string", value);
+  assert.equal(field('{"sort_order":"","limit":4}', "limit"), 4);
+});
+
+test("only the first 256 unknown fields are checked for misspellings", () => {
+  const after = (count: number) => field(`{${'"x":1,'.repeat(count)}"Limit":3}`, "limit");
+  assert.match(String(after(255)), /did you mean "limit"/);
+  assert.equal(after(256), 0);
+});
+
 test("integers accept integral numbers and strings, but not fractions, whitespace or overflow", () => {
   for (const text of ['"1"', "1", "1.0", '"1e0"', "10e-1", "0.1e1", "1E+0"]) {
     assert.equal(field(`{"limit":${text}}`, "limit"), 1, text);
