@@ -360,6 +360,23 @@ test("concurrent registrations succeed while they move the services of their nod
   }
 });
 
+test("services follow their node after concurrent registrations with different addresses", async (t) => {
+  const { ok } = await startWithConsul(t);
+  // The first round of each node creates it, and the second one changes it.
+  for (const [round, Node] of ["a", "a", "b", "b"].entries()) {
+    await Promise.all(
+      Array.from({ length: 8 }, (_, index) => {
+        const Service = { Service: `app${round}-${index}`, Port: 80 };
+        const body = { Node, Address: `10.0.${round}.${index + 1}`, Service };
+        return ok("PUT catalog/register", { body });
+      }),
+    );
+    const { json } = await ok(`GET catalog/node/${Node}`);
+    const addresses = Object.values<Entry["Service"]>(json.Services).map(({ Address }) => Address);
+    assert.deepEqual(new Set(addresses), new Set([json.Node.Address]));
+  }
+});
+
 test("a watcher is woken if it may have seen a state that this member skipped", async (t) => {
   const { blocked, ok, register } = await startWithChecker(t);
   await register({ Name: "web", Check: { TTL: "10m" } });
