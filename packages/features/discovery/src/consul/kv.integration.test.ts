@@ -125,3 +125,25 @@ test("--max-txn-ops raises the limit of a transaction", async (t) => {
   const { status, text } = await send("PUT txn", { body: body("get", 5001) });
   assert.deepEqual([status, text], [413, "Transaction contains too many operations (5001 > 5000)"]);
 });
+
+test("the queries that one write wakes share one read of their listing", async (t) => {
+  const { blocked, ok, url } = await startWithConsul(t);
+  const countRanges = async () => {
+    const page = await (await fetch(`${url}/metrics`)).text();
+    return Number(/^etcd_mvcc_range_total (\d+)$/m.exec(page)![1]);
+  };
+  const rangesFor = async (waiters: number) => {
+    const { index } = await ok("GET kv/app/?recurse");
+    const woken = Array.from({ length: waiters }, () => ok(`GET kv/app/?recurse&index=${index}`));
+    await blocked(waiters);
+    const before = await countRanges();
+    await ok("PUT kv/app/a", { body: String(waiters) });
+    for (const { json } of await Promise.all(woken))
+      assert.equal(atob(json[0].Value), `${waiters}`);
+    return (await countRanges()) - before;
+  };
+  await ok("PUT kv/app/a", { body: "0" });
+  const alone = await rangesFor(1);
+  // Each further query makes only the Range call that opens its view.
+  assert.equal(await rangesFor(20), alone + 19);
+});

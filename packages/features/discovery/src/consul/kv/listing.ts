@@ -43,7 +43,8 @@ export async function listKeys(
   // The summary may lack keys if a compaction has overtaken it.
   checkReadable(calls, listing.revision);
   const slot = cache.slotOf(listing, summary, query.has("pretty"));
-  const earlier = await slot.earlier;
+  // Queries that one write wakes run in lockstep, so the first must start its read without yielding.
+  const earlier = slot.earlier === null ? null : await slot.earlier;
   if (earlier !== null && budget.tryHold(earlier.json.length)) {
     await request.audited("read", prefix, () => request.chargeRead(earlier.bytes, earlier.count));
     return { json: earlier.json };
