@@ -52,13 +52,13 @@ export class Auditor {
 
   /**
    * Returns the promise for which the response to a logged request waits in strict mode, so that a
-   * crash cannot lose the record of an acknowledged change. Reads do not wait, because their
-   * responses would use too much memory.
+   * crash cannot lose the record of an acknowledged change or of a denial. Reads do not wait, because
+   * their responses would use too much memory.
    */
   responseHold({ verb, isDenied }: AuditEvent): Promise<void> | null {
     const { strictBytes, writer } = this.#options;
-    const isChange = verb !== "read" && verb !== "watch" && !isDenied;
-    return strictBytes !== null && isChange ? writer.written() : null;
+    const waits = isDenied || (verb !== "read" && verb !== "watch");
+    return strictBytes !== null && waits ? writer.written() : null;
   }
 
   /** Logs a finished request, and returns true, if the policy selects it or it was denied. */

@@ -3,11 +3,14 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import * as fs from "node:fs";
+import nodeFs, * as fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { until } from "@kvorum/base/testing";
+import { NodeFileSystem } from "@kvorum/storage";
 import { freePorts, kvorumServer, TemporaryDirectory } from "@kvorum/testkit";
+import { basic, enableAuth } from "@kvorum/testkit/features";
 import { startAuditedMember } from "./testing/audited-member.ts";
 
 const contains = (path: string, key: string) =>
@@ -33,17 +36,62 @@ test("the log continues at its path after another program has renamed or removed
   }
 });
 
-test("a change is in the log before its response arrives", async (t) => {
+/** Records what a power failure would leave. The syncs are slow, so that a response that does not wait arrives first. */
+function spyOnSyncs(t: TestContext, logPath: string, errorCode = "") {
+  const disk = { text: "" };
+  const { fdatasync } = nodeFs;
+  const spy = t.mock.method(nodeFs, "fdatasync", (fd: number, callback: fs.NoParamCallback) => {
+    if (fs.fstatSync(fd).ino !== fs.statSync(logPath).ino) return fdatasync(fd, callback);
+    const text = fs.readFileSync(logPath, "utf8");
+    setTimeout(() => {
+      disk.text = text;
+      callback(errorCode === "" ? null : Object.assign(new Error(errorCode), { code: errorCode }));
+    }, 20);
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    spy.mock.restore();
+    syncBuiltinESMExports();
+  });
+  return disk;
+}
+
+test("the record of a change or a denial is synced before its response arrives", async (t) => {
   const { etcd, logPath, url } = await startAuditedMember(t);
-  const put = (path: string) => fetch(url + path, { method: "PUT", body: "" });
-  for (const [key, write] of [
-    ["grpc", () => etcd.put("grpc", "")],
-    ["plain", () => put("/api/v1/keys/plain")],
-    ["/v2", () => put("/v2/keys/v2")],
+  const disk = spyOnSyncs(t, logPath);
+  const send = (method: string, path: string, headers = {}) =>
+    fetch(url + path, { method, headers });
+  for (const [expected, request] of [
+    ['"key":"grpc"', () => etcd.put("grpc", "")],
+    ['"key":"plain"', () => send("PUT", "/api/v1/keys/plain")],
+    ['"key":"/v2"', () => send("PUT", "/v2/keys/v2")],
+    ["GET /api/v1/audit", () => send("GET", "/api/v1/audit")],
+    ["defragment", () => send("POST", "/api/v1/rpc/maintenance/defragment?member=1")],
+    ["foreign", () => send("PUT", "/api/v1/foreign", { origin: "http://other.test" })],
+    ["AuthEnable", () => enableAuth(etcd)],
+    ['"key":"denied"', () => assert.rejects(etcd.get("denied"))],
+    ['"claimed_user":"eve"', () => send("PUT", "/api/v1/keys/a", basic("eve", "wrong"))],
   ] as const) {
-    await write();
-    assert.ok(contains(logPath, key), key);
+    await request();
+    assert.ok(disk.text.includes(expected), expected);
   }
+});
+
+test("the name of a new log file is synced too", async (t) => {
+  const { etcd, logPath } = await startAuditedMember(t);
+  await etcd.put("old", "");
+  const spy = t.mock.method(NodeFileSystem.prototype, "syncDirectory");
+  fs.rmSync(logPath);
+  for (const key of ["first", "second"]) await etcd.put(key, "");
+  const paths = spy.mock.calls.map((call) => call.arguments[0]);
+  assert.equal(paths.filter((path) => path === dirname(logPath)).length, 1);
+});
+
+test("a file system without syncs does not make requests fail", async (t) => {
+  const { etcd, logPath, text } = await startAuditedMember(t);
+  spyOnSyncs(t, logPath, "EINVAL");
+  for (const key of ["first", "second"]) await etcd.put(key, "");
+  assert.doesNotMatch(text(), /Gap/);
 });
 
 test("by default, requests are rejected while the log's directory is missing, and no record is lost", async (t) => {

@@ -44,7 +44,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   const policy = (await policyFile?.readIfChanged()) ?? new Policy();
 
   const writer = new LogWriter({
-    destination: openDestination(host),
+    destination: openDestination(host, isStrict && !host.config.unsafeNoFsync),
     clock,
     timers,
     memberName: host.config.name,
@@ -132,17 +132,17 @@ async function endsUncleanly({ flags, log }: ExtensionHost<Flags>): Promise<bool
   }
 }
 
-function openDestination(host: ExtensionHost<Flags>): Destination {
+function openDestination(host: ExtensionHost<Flags>, isSynced: boolean): Destination {
   const { clock, config, flags } = host;
   const path = flags["audit-log-path"];
-  if (path === "-") return openStdout();
+  if (path === "-") return openStdout(isSynced);
   const rotation = parseRotation(flags["audit-log-rotation-config-json"]) as RotationSettings;
   const memberDirectories = config.inMemory
     ? []
     : [config.dataDir, config.walDir || config.dataDir];
   let file: LogFile;
   try {
-    file = new LogFile({ path, rotation, clock, memberDirectories });
+    file = new LogFile({ path, rotation, clock, isSynced, memberDirectories });
   } catch (error) {
     throw new Error(`--audit-log-path: ${goErrorText(error)}`, { cause: error });
   }

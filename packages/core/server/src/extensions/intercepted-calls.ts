@@ -222,7 +222,6 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
   }
 
   fail(status: number, message: string, detail?: string): void {
-    if (this.isHeld) return;
     this.finish(status, message);
     this.call.fail(status, message, detail);
   }
@@ -246,6 +245,15 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
 }
 
 class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryCall {
+  override fail(status: number, message: string, detail?: string): void {
+    if (this.isHeld) return;
+    this.finish(status, message);
+    const hold = this.interception.responseHold();
+    this.isHeld = hold !== null;
+    if (hold === null) this.call.fail(status, message, detail);
+    else void hold.then(() => this.call.fail(status, message, detail));
+  }
+
   respond(message: Uint8Array): void {
     const hold = this.#reportResponse(message);
     if (hold === null) this.call.respond(message);

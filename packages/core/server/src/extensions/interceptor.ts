@@ -98,8 +98,8 @@ export interface RequestObserver {
   /** Called at most once. A request that is canceled before it has any effect may never finish. */
   finished?(outcome: RequestOutcome): void;
   /**
-   * Called after `finished`, before a response is sent that is not streamed. The response waits for
-   * the returned promise, which must resolve soon.
+   * Called after `finished`, before a response or an error is sent that is not streamed. It waits
+   * for the returned promise, which must resolve soon.
    */
   responseHold?(): Promise<void> | null;
 }

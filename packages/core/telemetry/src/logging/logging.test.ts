@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import {
   existsSync,
+  fstatSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -305,7 +306,7 @@ test("log files get the requested mode regardless of umask, and are recreated if
       localTime: false,
       compress: true,
     };
-    const sink = new RotatingFile(file, rotation, fixedClock, 0o644);
+    const sink = new RotatingFile(file, rotation, fixedClock, { mode: 0o644 });
     const megabyte = `${"z".repeat(1024 * 1024 - 1)}\n`;
     sink.write(megabyte);
     rmSync(file);
@@ -321,6 +322,32 @@ test("log files get the requested mode regardless of umask, and are recreated if
     process.umask(mask);
     remove();
   }
+});
+
+test("RotatingFile syncs appended data once, and before it leaves a file", async (t) => {
+  const { directory, remove } = temporaryDirectory();
+  t.after(remove);
+  const file = path.join(directory, "audit.log");
+  const syncs: string[] = [];
+  const sink = new RotatingFile(
+    file,
+    { maxSizeMegabytes: 1, maxAgeDays: 0, maxBackups: 0, localTime: false, compress: false },
+    fixedClock,
+    { syncFile: async (fd, isNew) => void syncs.push(`${fstatSync(fd).size} ${isNew}`) },
+  );
+  const append = (sizeBytes: number) => sink.append(Buffer.alloc(sizeBytes), true);
+  await append(1);
+  await append(1);
+  await sink.sync();
+  await sink.sync();
+  await append(1);
+  await append(1024 * 1024);
+  rmSync(file);
+  await append(5);
+  await sink.sync();
+  await sink.settled();
+  sink.close();
+  assert.deepEqual(syncs, ["2 true", "3 false", "1048576 true", "5 true"]);
 });
 
 test("a failed compression keeps the backup and closes its files", async (t) => {

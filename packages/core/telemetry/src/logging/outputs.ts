@@ -62,7 +62,7 @@ export function openLogOutputs(options: LogOutputOptions): LogSink[] {
       default:
         return rotation === null
           ? openLogFile(pathOf(output), timers, fileMode)
-          : new RotatingFile(pathOf(output), rotation, clock, fileMode);
+          : new RotatingFile(pathOf(output), rotation, clock, { mode: fileMode });
     }
   }
 }

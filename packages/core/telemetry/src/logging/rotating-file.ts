@@ -33,6 +33,16 @@ export interface Backup {
   readonly takenMs: number;
 }
 
+export interface RotatingFileOptions {
+  /** The mode of newly created files. By default, the umask determines it. */
+  readonly mode?: number | undefined;
+  /**
+   * Makes appended data durable. Without it, `sync` does nothing.
+   * @param isNew - true for the first call after a file was opened, whose name may not be durable.
+   */
+  readonly syncFile?: ((descriptor: number, isNew: boolean) => Promise<void>) | undefined;
+}
+
 const NO_FILE = -1;
 const MEGABYTE = 1024 * 1024;
 const DEFAULT_MEGABYTES = 100;
@@ -45,21 +55,27 @@ export class RotatingFile implements LogSink {
   readonly #clock: Clock;
   readonly #maxBytes: number;
   readonly #mode: number | undefined;
+  readonly #syncFile: RotatingFileOptions["syncFile"];
   /** Whether the output is a regular file. A device or a FIFO must never be renamed. */
   readonly #isRegular: boolean;
   #descriptor: number;
   #sizeBytes: number;
+  #isNew = true;
+  #needsSync = false;
   #droppedLines = 0;
   #closed = false;
   /** Promise chain that serializes background cleanups. */
   #housekeeping: Promise<void> = Promise.resolve();
 
-  /**
-   * @param mode - mode of newly created files. By default, the umask determines it.
-   * @throws the system error if the file cannot be opened.
-   */
-  constructor(filePath: string, settings: RotationSettings, clock: Clock, mode?: number) {
+  /** @throws the system error if the file cannot be opened. */
+  constructor(
+    filePath: string,
+    settings: RotationSettings,
+    clock: Clock,
+    { mode, syncFile }: RotatingFileOptions = {},
+  ) {
     this.#mode = mode;
+    this.#syncFile = syncFile;
     this.#path = filePath;
     this.#settings = settings;
     this.#clock = clock;
@@ -78,7 +94,7 @@ export class RotatingFile implements LogSink {
   write(lines: string): void {
     if (this.#closed) return;
     const bytes = Buffer.from(lines, "utf8");
-    this.#rotateIfFull(bytes.length);
+    if (this.#isFull(bytes.length)) this.#rotate();
     try {
       let offset = 0;
       while (offset < bytes.length) offset += writeSync(this.#descriptor, bytes, offset);
@@ -98,14 +114,28 @@ export class RotatingFile implements LogSink {
     await this.releaseIfMoved();
     if (this.#descriptor === NO_FILE) {
       this.#descriptor = openForAppend(this.#path, this.#mode);
+      this.#isNew = true;
       this.#sizeBytes = fstatSync(this.#descriptor).size;
     }
-    if (startsLine) this.#rotateIfFull(bytes.length);
+    if (startsLine && this.#isFull(bytes.length)) {
+      await this.sync();
+      this.#rotate();
+    }
     const { bytesWritten } = await promisify(write)(this.#descriptor, bytes);
+    this.#needsSync = this.#isRegular;
     // Another process may have truncated the file, or removed it during the write.
     const { size, nlink } = await promisify(fstat)(this.#descriptor);
     this.#sizeBytes = size;
     return nlink === 0 && (await this.#hasMoved()) ? 0 : bytesWritten;
+  }
+
+  /** Makes all earlier appends durable. Await it before the next call or `close`. */
+  async sync(): Promise<void> {
+    if (!this.#needsSync) return;
+    // The system reports a failed write-back only once, so a second attempt would prove nothing.
+    this.#needsSync = false;
+    await this.#syncFile?.(this.#descriptor, this.#isNew);
+    this.#isNew = false;
   }
 
   /**
@@ -114,6 +144,7 @@ export class RotatingFile implements LogSink {
    */
   async releaseIfMoved(): Promise<void> {
     if (this.#descriptor === NO_FILE || !(await this.#hasMoved())) return;
+    await this.sync();
     const descriptor = this.#descriptor;
     this.#descriptor = NO_FILE;
     closeSync(descriptor);
@@ -151,9 +182,11 @@ export class RotatingFile implements LogSink {
     return this.#housekeeping;
   }
 
-  #rotateIfFull(addedBytes: number): void {
-    if (!this.#isRegular) return;
-    if (this.#sizeBytes === 0 || this.#sizeBytes + addedBytes <= this.#maxBytes) return;
+  #isFull(addedBytes: number): boolean {
+    return this.#isRegular && this.#sizeBytes > 0 && this.#sizeBytes + addedBytes > this.#maxBytes;
+  }
+
+  #rotate(): void {
     let next: number;
     try {
       this.#renameAway();
@@ -166,6 +199,7 @@ export class RotatingFile implements LogSink {
     }
     closeSync(this.#descriptor);
     this.#descriptor = next;
+    this.#isNew = true;
     this.#sizeBytes = 0;
     this.#housekeeping = this.#housekeeping.then(() => this.#cleanUp());
   }
@@ -229,7 +263,9 @@ async function compressFile(filePath: string): Promise<void> {
     const target = await open(unfinished, "w", mode);
     try {
       await target.chmod(mode);
-      await pipeline(source.createReadStream(), createGzip(), target.createWriteStream());
+      // The copy must be durable before the original is removed.
+      const output = target.createWriteStream({ flush: true });
+      await pipeline(source.createReadStream(), createGzip(), output);
       await rename(unfinished, `${filePath}.gz`);
     } catch (error) {
       // Remove the partial file now, because the disk may be full and no later cleanup would remove

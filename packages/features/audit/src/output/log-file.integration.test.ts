@@ -23,7 +23,8 @@ for (const [limit, keptCount] of [
       compress: false,
       ...limit,
     };
-    const open = () => new LogFile({ path, rotation, clock, memberDirectories: [] });
+    const open = () =>
+      new LogFile({ path, rotation, clock, isSynced: true, memberDirectories: [] });
     // The records of two days do not fit in one file.
     const records = Buffer.alloc(600_000, "{}\n");
     let file = open();

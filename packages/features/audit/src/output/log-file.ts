@@ -6,7 +6,7 @@ import { dirname, resolve, sep } from "node:path";
 import type { Clock } from "@kvorum/base";
 import { NodeFileSystem, spoolReserveBytes, syncParent } from "@kvorum/storage";
 import { RotatingFile, type RotationSettings } from "@kvorum/telemetry";
-import type { Destination } from "./destination.ts";
+import { type Destination, syncFile } from "./destination.ts";
 
 /** Only the owner may access the log, because keys and user names are confidential. */
 const FILE_MODE = 0o600;
@@ -18,6 +18,7 @@ export interface LogFileOptions {
   readonly path: string;
   readonly rotation: RotationSettings;
   readonly clock: Clock;
+  readonly isSynced: boolean;
   /** The log never fills up a disk that holds one of these directories. */
   readonly memberDirectories: readonly string[];
 }
@@ -51,6 +52,10 @@ export class LogFile implements Destination {
     return file.append(bytes, startsLine);
   }
 
+  async sync(): Promise<void> {
+    await this.#file?.sync();
+  }
+
   /** Returns the paths of the rotated files, newest first. */
   async rotatedPaths(): Promise<string[]> {
     return ((await this.#file?.backups()) ?? []).map(({ filePath }) => filePath);
@@ -61,8 +66,11 @@ export class LogFile implements Destination {
   }
 
   #open(): RotatingFile {
-    const { path, rotation, clock } = this.#options;
-    this.#file ??= new RotatingFile(path, rotation, clock, FILE_MODE);
+    const { path, rotation, clock, isSynced } = this.#options;
+    this.#file ??= new RotatingFile(path, rotation, clock, {
+      mode: FILE_MODE,
+      syncFile: isSynced ? (fd, isNew) => syncFile(fd, isNew ? path : null) : undefined,
+    });
     return this.#file;
   }
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as settle } from "node:timers/promises";
+import { until } from "@kvorum/base/testing";
 import { Auditor } from "../auditor.ts";
 import { AuditEvent } from "../event.ts";
 import { MAX_RESPONSE_HOLD_MS } from "../limits.ts";
@@ -13,6 +14,8 @@ function setUp(maxBytes: number) {
     freeBytes: Number.POSITIVE_INFINITY,
     failures: [] as unknown[],
     drops: 0,
+    synced: [] as string[],
+    syncError: null as Error | null,
     stall: null as Promise<void> | null,
   };
   const holdTimers = new Set<() => void>();
@@ -30,6 +33,12 @@ function setUp(maxBytes: number) {
         disk.freeBytes -= length;
         disk.text += Buffer.from(bytes.subarray(0, length)).toString("latin1");
         return length;
+      },
+      async sync() {
+        const { text } = disk;
+        await settle();
+        if (disk.syncError !== null) throw disk.syncError;
+        disk.synced.push(text);
       },
       close() {},
     },
@@ -99,6 +108,31 @@ test("a response waits for its own record, and not only for the write in progres
   assert.equal(holdTimers.size, 0);
 });
 
+test("the responses of a batch wait for one sync", async () => {
+  const { disk, writer, records } = setUp(1000);
+  const holds = [0, 1, 2].map((i) => {
+    writer.append(`,"i":${i}`);
+    return writer.written();
+  });
+  await Promise.race(holds);
+  assert.deepEqual([disk.synced, records().length], [[disk.text], 3]);
+});
+
+test("a failed sync counts as a failed write, and leaves a Gap record", async () => {
+  const { disk, writer, records } = setUp(1000);
+  disk.syncError = new Error("EIO");
+  writer.append(',"i":0');
+  await writer.written();
+  assert.equal(writer.isFailing, true);
+  disk.syncError = null;
+  await writer.flush();
+  assert.deepEqual(
+    records().map(({ i, method }) => i ?? method),
+    [0, "Gap"],
+  );
+  assert.deepEqual(disk.failures, ["Error: EIO", null]);
+});
+
 test("responses do not wait for a destination that has stalled or failed", async () => {
   const { disk, writer, holdTimers } = setUp(1000);
   const { promise, resolve } = Promise.withResolvers<void>();
@@ -109,7 +143,7 @@ test("responses do not wait for a destination that has stalled or failed", async
   await hold;
   assert.equal(writer.written(), null);
   resolve();
-  await settle();
+  await until(() => disk.synced.length === 1);
 
   disk.freeBytes = 0;
   writer.append(',"i":1');
@@ -117,7 +151,7 @@ test("responses do not wait for a destination that has stalled or failed", async
   assert.deepEqual([writer.isFailing, writer.written()], [true, null]);
 });
 
-test("only a change waits for its record, and only in strict mode", () => {
+test("only a change or a denial waits for its record, and only in strict mode", () => {
   const waits = (strictBytes: number | null, event: AuditEvent) => {
     const options = { hmacKey: null, strictBytes, onRecord() {}, onReject() {} };
     return new Auditor({ writer: setUp(1000).writer, ...options }).responseHold(event) !== null;
@@ -125,10 +159,10 @@ test("only a change waits for its record, and only in strict mode", () => {
   const events = (["write", "read", "watch"] as const).map(
     (verb) => new AuditEvent("v2", "", verb),
   );
-  events.push(Object.assign(new AuditEvent("v2", "", "write"), { isDenied: true }));
+  events.push(Object.assign(new AuditEvent("v2", "", "read"), { isDenied: true }));
   assert.deepEqual(
     events.map((event) => waits(100, event)),
-    [true, false, false, false],
+    [true, false, false, true],
   );
   assert.equal(waits(null, events[0]!), false);
 });

@@ -12,6 +12,8 @@ import { RecordBuffer } from "./record-buffer.ts";
 
 /** Delay before writing to a pipe that was full. */
 const FULL_PIPE_RETRY_MS = 2;
+/** Without a count, the number of lost records is unknown. */
+const GAP = ',"api":"audit","method":"Gap"';
 const NEWLINE = 0x0a;
 const RECORD_END = utf8ToBytes("}\n");
 
@@ -82,8 +84,8 @@ export class LogWriter {
   }
 
   /**
-   * Resolves when the records so far are written, or their write has failed or stalled. Returns null
-   * while the destination is known to be failing or stalled.
+   * Resolves when the records so far are written and synced, or that has failed or stalled. Returns
+   * null while the destination is known to be failing or stalled.
    */
   written(): Promise<void> | null {
     if (this.isFailing || this.#isStalled) return null;
@@ -120,7 +122,7 @@ export class LogWriter {
 
   #reportGap(): void {
     if (this.#droppedCount === 0) return;
-    this.#encode(`,"api":"audit","method":"Gap","count":${this.#droppedCount}`);
+    this.#encode(`${GAP},"count":${this.#droppedCount}`);
     this.#droppedCount = 0;
   }
 
@@ -166,6 +168,11 @@ export class LogWriter {
         if (length === bytes.length) this.#queue.shift();
         else this.#queue[0] = bytes.subarray(length);
       }
+      await destination.sync().catch((error: unknown) => {
+        // The written records may be lost. This pending record also schedules the next attempt.
+        this.#encode(GAP);
+        throw error;
+      });
     } catch (error) {
       if (!this.isFailing) onFailure(error);
       this.isFailing = true;

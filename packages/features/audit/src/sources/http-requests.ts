@@ -9,6 +9,7 @@ import { AuditEvent, type Verb } from "../event.ts";
 import { basicUser, statusOfHttp } from "./client-event.ts";
 
 export function httpAuditor(auditor: Auditor, clock: Clock): HttpAuditor {
+  const log = (event: AuditEvent) => (auditor.log(event) ? auditor.responseHold(event) : null);
   return {
     denied(sender, httpStatus) {
       const { exchange, principal } = sender;
@@ -16,7 +17,7 @@ export function httpAuditor(auditor: Auditor, clock: Clock): HttpAuditor {
       const event = eventOf(sender, isRead ? "read" : "write");
       if (principal === undefined) event.claimedUser = basicUser(exchange.header("authorization"));
       setStatus(event, httpStatus);
-      auditor.log(event);
+      return log(event);
     },
     start(sender, { verb, key = null, target = "", params }) {
       const event = eventOf(sender, verb);
@@ -30,7 +31,7 @@ export function httpAuditor(auditor: Auditor, clock: Clock): HttpAuditor {
         setStatus(event, httpStatus);
         if (verb !== "read" && outcome === "may have happened") event.outcome = "unknown";
         event.durationMs = clock.monotonicMs() - startedMs;
-        auditor.log(event);
+        return log(event);
       };
     },
   };

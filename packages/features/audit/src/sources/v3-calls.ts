@@ -75,7 +75,7 @@ class CallObserver implements RequestObserver {
   #isSelected = false;
   #isRejected = false;
   #isApplied = false;
-  #isLogged = false;
+  #mayHold = false;
 
   constructor(auditor: Auditor, clock: Clock, request: InterceptedRequest, route: Route) {
     this.#auditor = auditor;
@@ -128,11 +128,12 @@ class CallObserver implements RequestObserver {
     }
     if (event.verb === "read" || event.method === "Snapshot") event.bytes = responseBytes;
     event.durationMs = this.#clock.monotonicMs() - this.#startedMs;
-    this.#isLogged = this.#auditor.log(event);
+    // Other failures acknowledge nothing, and a delay would keep an overloaded member from shedding load.
+    this.#mayHold = this.#auditor.log(event) && (status === GrpcStatus.OK || event.isDenied);
   }
 
   responseHold(): Promise<void> | null {
-    return this.#isLogged ? this.#auditor.responseHold(this.#event) : null;
+    return this.#mayHold ? this.#auditor.responseHold(this.#event) : null;
   }
 }
 

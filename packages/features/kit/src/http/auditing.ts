@@ -17,7 +17,7 @@ export async function auditProblem(
   const auditor = httpAuditorOf(host);
   if (auditor === undefined || !isHttpDenial(problem)) return;
   const principal = caller === null ? undefined : await principalOf(host, caller);
-  auditor.denied({ api, exchange, principal }, problem.status);
+  await auditor.denied({ api, exchange, principal }, problem.status);
 }
 
 /**
@@ -36,11 +36,11 @@ export async function auditRequest<Reply extends { readonly status: number } | n
   if (finish === null) throw new Problem("Unavailable", "the audit log cannot be written");
   try {
     const reply = await handle();
-    finish(reply?.status ?? 200);
+    await finish(reply?.status ?? 200);
     return reply;
   } catch (error) {
-    if (!(error instanceof Problem)) finish(500, "may have happened");
-    else if (!isHttpDenial(error)) finish(error.status, error.outcome);
+    if (!(error instanceof Problem)) await finish(500, "may have happened");
+    else if (!isHttpDenial(error)) await finish(error.status, error.outcome);
     throw error;
   }
 }

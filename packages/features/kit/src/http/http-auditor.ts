@@ -30,8 +30,11 @@ export interface AuditedAction {
   readonly params?: { readonly [name: string]: string };
 }
 
+/** The response must wait for this promise, which resolves once the record is durable. */
+type ResponseHold = Promise<void> | null;
+
 export interface HttpAuditor {
-  denied(sender: HttpSender, httpStatus: number): void;
+  denied(sender: HttpSender, httpStatus: number): ResponseHold;
   /**
    * Must be called before the request runs. Returns the function that logs the result, or null if
    * strict mode rejects the request.
@@ -39,7 +42,7 @@ export interface HttpAuditor {
   start(
     sender: HttpSender,
     action: AuditedAction,
-  ): ((httpStatus: number, outcome?: Outcome) => void) | null;
+  ): ((httpStatus: number, outcome?: Outcome) => ResponseHold) | null;
 }
 
 export const HTTP_AUDITOR = new SharedKey<HttpAuditor>("HTTP auditor");
