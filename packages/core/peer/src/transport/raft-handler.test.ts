@@ -428,3 +428,17 @@ test("a member of another restore is rejected, unless it was removed or has lost
   member.receiver.removed.add(PEER);
   assert.equal(await statusOf("b"), 410);
 });
+
+test("neither a message nor a snapshot of another restore reaches the member", async (t) => {
+  const member = await start(t);
+  member.receiver.restoreId = () => "a";
+  const headers = { "X-Kvorum-Restore": "b" };
+  for (const [path, request] of [
+    ["/raft", post({ type: MsgVote })],
+    ["/raft/snapshot", { body: snapshotBody({}, Buffer.alloc(1)) }],
+  ] as const) {
+    const { status, text } = await sendRequest(member, path, { ...request, headers });
+    assert.deepEqual([status, text], [412, "cluster ID mismatch\n"]);
+  }
+  assert.deepEqual([member.receiver.messages, member.receiver.sinks], [[], []]);
+});
