@@ -21,6 +21,7 @@ export function peerServices(
     });
   return {
     members: () => membership.list(),
+    restoreId: () => store.members.restoreId,
     versions: () => {
       const { server, cluster, storage } = member.versions;
       // A restored member has no cluster version until it has a quorum, which may require the other

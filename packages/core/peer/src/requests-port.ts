@@ -74,6 +74,8 @@ export const RENEWAL_DEFERRED = -1;
 export interface PeerMembership {
   readonly clusterId: bigint;
   readonly members: readonly etcdserverpb.Member[];
+  /** Set if a Kvorum member reports that its cluster was restored, and has had a quorum since. */
+  readonly isRestored?: true;
 }
 
 /**
@@ -190,6 +192,8 @@ export class PeerRequestError extends Error {
  */
 export interface PeerServices {
   members(): readonly etcdserverpb.Member[];
+  /** See `PeerReceiver.restoreId`. */
+  restoreId?(): string | null;
   versions(): PeerVersions;
   isDowngradeEnabled(): Promise<boolean>;
   /** @param token - the caller's token, or "" for none */

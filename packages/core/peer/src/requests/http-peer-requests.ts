@@ -22,7 +22,7 @@ import {
   type RenewalBatch,
   type RequestLimits,
 } from "../requests-port.ts";
-import { KVORUM_HEADER } from "./kvorum-header.ts";
+import { KVORUM_HEADER, RESTORE_HEADER } from "./kvorum-header.ts";
 import { decodeLease } from "./lease-response.ts";
 import { MAX_STATUS_BYTES } from "./limits.ts";
 import { decodeMemberList } from "./member-list.ts";
@@ -78,7 +78,9 @@ export class HttpPeerRequests implements PeerRequests {
     return this.#request(urls, get("/members"), limits, NO_VERDICTS, ({ headers, body }) => {
       const clusterId = parseHexId(headers["x-etcd-cluster-id"]);
       const members = decodeMemberList(bytesToUtf8(body));
-      return clusterId === null || members === null ? null : { clusterId, members };
+      if (clusterId === null || members === null) return null;
+      const isRestored = headers[RESTORE_HEADER.toLowerCase()] !== undefined;
+      return { clusterId, members, ...(isRestored && { isRestored }) };
     });
   }
 

@@ -6,3 +6,6 @@
 export const KVORUM_HEADER = "X-Kvorum";
 /** 0.13.0 treats a peer that sends less than 3 as one that lacks features. */
 export const KVORUM_HEADER_VALUE = "3";
+
+/** Carries `PeerReceiver.restoreId`, if it is known. */
+export const RESTORE_HEADER = "X-Kvorum-Restore";

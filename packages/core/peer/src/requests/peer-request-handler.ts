@@ -24,7 +24,7 @@ import {
 } from "../requests-port.ts";
 import { readBoundedBody } from "./bounded-body.ts";
 import { parseUint64 } from "./exact-json.ts";
-import { KVORUM_HEADER, KVORUM_HEADER_VALUE } from "./kvorum-header.ts";
+import { KVORUM_HEADER, KVORUM_HEADER_VALUE, RESTORE_HEADER } from "./kvorum-header.ts";
 import { encodeLeaseHead } from "./lease-response.ts";
 import {
   MAX_HASH_REQUEST_BYTES,
@@ -129,8 +129,11 @@ export class PeerRequestHandler {
   }
 
   #members({ response }: Exchange): void {
+    const { services } = this.#options;
     this.#nameCluster(response);
-    respond(response, 200, "application/json", encodeMemberList(this.#options.services.members()));
+    const restoreId = services.restoreId?.() ?? null;
+    if (restoreId !== null) response.setHeader(RESTORE_HEADER, restoreId);
+    respond(response, 200, "application/json", encodeMemberList(services.members()));
   }
 
   #version({ response }: Exchange): void {

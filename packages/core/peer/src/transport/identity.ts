@@ -80,9 +80,6 @@ export const SNAPSHOT_HEADER = "X-Kvorum-Snapshot";
  */
 export const ACCEPTED_COMMITS_HEADER = "X-Kvorum-Accept-Commits";
 
-/** Carries `PeerReceiver.restoreId`, if it is known. */
-export const RESTORE_HEADER = "X-Kvorum-Restore";
-
 /** Returns the headers sent with every request to a Raft path. */
 export function requestHeaders(
   identity: Identity,

@@ -9,7 +9,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { messageOf } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
 import { readBoundedBody } from "../requests/bounded-body.ts";
-import { KVORUM_HEADER } from "../requests/kvorum-header.ts";
+import { KVORUM_HEADER, RESTORE_HEADER } from "../requests/kvorum-header.ts";
 import {
   ACCEPTED_COMMITS_HEADER,
   ACCEPTED_SNAPSHOT_HEADER,
@@ -17,7 +17,6 @@ import {
   gateVerdict,
   idText,
   parseId,
-  RESTORE_HEADER,
 } from "./identity.ts";
 import { isLocalType, readMessage } from "./message-codec.ts";
 import type { Peer } from "./peer.ts";

@@ -10,8 +10,9 @@ import type { Socket } from "node:net";
 import { assert, parseVersion } from "@kvorum/base";
 import { CachingResolver } from "@kvorum/net";
 import { type TransportLimits, transportLimits } from "../limits.ts";
+import { RESTORE_HEADER } from "../requests/kvorum-header.ts";
 import type { PeerReceiver } from "../transport-port.ts";
-import { type Identity, idText, RESTORE_HEADER, requestHeaders } from "./identity.ts";
+import { type Identity, idText, requestHeaders } from "./identity.ts";
 import type { HttpTransportOptions, PeerLogger, PeerObserver } from "./transport-options.ts";
 
 const SILENT: PeerObserver = {

@@ -467,6 +467,8 @@ test("decideBootstrap() does not bootstrap an empty cluster next to a restored o
     [{ clusterId: restoredId, members: [other] }, /restored copy.*new --initial-cluster-token/],
     [{ clusterId: restoredId, members: [] }, /restored copy/],
     [{ clusterId: unrelatedId, members: [started, other] }, null],
+    [{ clusterId: unrelatedId, members: [started, other], isRestored: true }, /restored cluster/],
+    [{ clusterId: unrelatedId, members: [other], isRestored: true }, null],
     [{ clusterId: unrelatedId, members: [{ ...unstarted, name: "" }, other] }, null],
     [{ clusterId: unrelatedId, members: [{ ...other, name: "a" }] }, null],
     [{ clusterId: newToken.clusterId, members: listOf(newToken.members) }, null],

@@ -119,7 +119,14 @@ function foundingRejection(
     );
   }
   // A restore keeps the upper 32 bits of the cluster ID, and a new token does not.
-  if (found.clusterId >> 32n !== bootstrap.clusterId >> 32n) return null;
+  if (found.clusterId >> 32n !== bootstrap.clusterId >> 32n) {
+    // A snapshot file has no cluster ID to keep.
+    if (byName === undefined || found.isRestored !== true) return null;
+    return (
+      `${startedRejection(byName.ID)} in the restored cluster at ${url}; ` +
+      "replace this member, or stop that cluster's members to create an empty cluster"
+    );
+  }
   if (byName !== undefined) return startedRejection(byName.ID);
   return (
     `the member at ${url} belongs to a restored copy of this cluster, and does not list this member; ` +
