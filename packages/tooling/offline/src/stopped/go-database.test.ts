@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import v8 from "node:v8";
 import { CorruptionError } from "@kvorum/base";
 import { etcdserverpb, mvccpb } from "@kvorum/proto";
 import {
@@ -177,9 +178,16 @@ test("a failed update that repeats an old value does not make other old values l
   assert.equal(findingOf(databaseOf([...old, ...records], 12), [...failed, ...writes]), "none");
 });
 
-test("large transactions shorten the part of the log that is held in memory", () => {
+test("large transactions shorten the part of the log that is held in memory", (t) => {
+  t.mock.method(v8, "getHeapStatistics", () => ({ heap_size_limit: 0 }));
   const after = (moreCount: number) =>
     findingOf(databaseOf([FIRST], 3), [CREATE, ["b", 0, "2"], ["c", 9, "3", moreCount]]);
   assert.match(after(100), /lacks the write of entry 2/);
   assert.equal(after(10_000), "none");
+});
+
+test("a missing write is found although 6,000 entries follow it", () => {
+  const failed = Array.from({ length: 6000 }, (): Guarded => ["c", 9]);
+  const writes: Guarded[] = [CREATE, ["b", 0, "2"], ...failed];
+  assert.match(findingOf(databaseOf([FIRST], writes.length), writes), /lacks the write of entry 2/);
 });

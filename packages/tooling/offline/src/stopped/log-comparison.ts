@@ -11,6 +11,7 @@
  * SIGKILL during a commit), or revisions of another history (after a restore).
  */
 
+import v8 from "node:v8";
 import { bytesToLatin1, utf8ToBytes } from "@kvorum/base";
 import { DecodeError, mvccpb } from "@kvorum/proto";
 import {
@@ -22,10 +23,15 @@ import {
 import { digestOf, effectOf, isSingleKey, isWrite, type Put, type Write } from "./log-writes.ts";
 import { loadBucket } from "./store-facts.ts";
 
-/** The entries that are compared on either side of the applied index. */
-const MAX_ENTRIES = 5000;
-/** Bounds the memory for either side, because one transaction can name many keys. */
-const MAX_OPERATIONS = 10_000;
+/** The entries that are compared after the applied index. */
+const MAX_PENDING_ENTRIES = 5000;
+/** Bounds their memory, because one transaction can name many keys. */
+const MAX_PENDING_PUTS = 10_000;
+/** An operation needs about 1 KiB, and the comparisons of several trees can be in memory together. */
+const HEAP_BYTES_PER_OPERATION = 16 * 1024;
+/** How many applied entries are compared, and how many operations they may have. */
+const maxApplied = (): number =>
+  Math.max(10_000, Math.floor(v8.getHeapStatistics().heap_size_limit / HEAP_BYTES_PER_OPERATION));
 /** With fewer anchors, the median one is too likely to be a failed retry of an older update. */
 const MIN_ANCHORS = 10;
 const AUTH_ENABLED = utf8ToBytes("authEnabled");
@@ -102,7 +108,7 @@ class Excerpt {
     const last = span.last < applied ? Math.min(span.last, log.committedIndex) : span.last;
     if (last < applied || compacted === Infinity) this.compactionIndex = Infinity;
     const end = Math.min(last, applied);
-    const first = yield* firstCompared(log, Math.max(span.first, end - MAX_ENTRIES), end);
+    const first = yield* firstCompared(log, Math.max(span.first, end - maxApplied()), end);
     for (const entry of log.entries(first, last)) {
       yield 0;
       const [index, effect] = [entry.Index, decodedEffect(entry)];
@@ -124,8 +130,8 @@ class Excerpt {
       const name = nameOf(put.key, put.value);
       let match = this.matches.get(name);
       if (match === undefined) {
-        if (index > applied + MAX_ENTRIES) continue;
-        if (index > applied && ++this.#pendingCount > MAX_OPERATIONS) continue;
+        if (index > applied + MAX_PENDING_ENTRIES) continue;
+        if (index > applied && ++this.#pendingCount > MAX_PENDING_PUTS) continue;
         match = { put, index: 0, isPending: false, isAnchor: false, record: null };
         this.matches.set(name, match);
         this.#matchesOf(put.key).push(match);
@@ -161,7 +167,7 @@ class Excerpt {
   }
 }
 
-/** Returns the index of the first entry to compare, so that about `MAX_OPERATIONS` are compared. */
+/** Returns the index of the first entry to compare, so that about `maxApplied()` operations are compared. */
 function* firstCompared(log: LogSurvey, first: number, last: number): Generator<number, number> {
   const sizes: { index: number; count: number }[] = [];
   for (const entry of first <= last ? log.entries(first, last) : []) {
@@ -171,10 +177,10 @@ function* firstCompared(log: LogSurvey, first: number, last: number): Generator<
     const { puts, deleted, read } = effect;
     sizes.push({ index: entry.Index, count: puts.length + deleted.length + read.length });
   }
-  let total = 0;
+  let remaining = maxApplied();
   for (const { index, count } of sizes.reverse()) {
-    total += count;
-    if (total >= MAX_OPERATIONS) return index;
+    remaining -= count;
+    if (remaining <= 0) return index;
   }
   return first;
 }
