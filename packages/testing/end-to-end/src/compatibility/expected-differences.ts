@@ -52,7 +52,7 @@ export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
     reason: "the library's deprecated aliases were removed",
   },
   {
-    finding: /^chart upgrade .*ETCD_AUDIT_MODE\nwas: "?drop/,
+    finding: /^lost: chart .*env\[ETCD_AUDIT_MODE]\.value = "drop"/,
     reason: "the audit log dropped records by default",
   },
 ];
