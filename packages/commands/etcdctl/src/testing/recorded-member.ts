@@ -9,7 +9,8 @@ export async function startMember(
   command: ServerCommand,
   flags: readonly string[] = [],
 ): Promise<MemberProcess> {
-  const clientPort = (await freePorts(1, { first: 2400, end: 10_000 }))[0]!;
+  // `fetch` rejects several ports below 7000, such as 6000.
+  const clientPort = (await freePorts(1, { first: 7000, end: 10_000 }))[0]!;
   return MemberProcess.start({
     command,
     name: "default",
