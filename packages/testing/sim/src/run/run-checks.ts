@@ -2,6 +2,7 @@
 
 import { checkHistory, HistoryRecorder, violationsText } from "@kvorum/testkit";
 import { AcknowledgedChanges } from "../checks/acknowledged-changes.ts";
+import { followEntries } from "../checks/applied-entries.ts";
 import { AppliedLog } from "../checks/applied-log.ts";
 import { AuthStates } from "../checks/auth-states.ts";
 import { AutomaticCompactions } from "../checks/automatic-compactions.ts";
@@ -49,7 +50,7 @@ export class RunChecks {
   readonly #authStates: AuthStates | null;
   /** Null unless the members compact periodically. */
   readonly #compactions: AutomaticCompactions | null = null;
-  /** The result of the last complete `compareStores`, by member name. */
+  /** The result of the last complete `compareStores`, or of a later compaction, by member name. */
   #hashes = new Map<string, StoreHash>();
 
   constructor({ plan, loop, cluster, network }: RunChecksOptions) {
@@ -109,6 +110,15 @@ export class RunChecks {
     this.#compactions?.follow(member.name, store);
     this.versions.follow(member, store);
     this.#authStates?.follow(member.name, store);
+    followEntries(store, {
+      before: () => {},
+      applied: (_entry, { compaction }) => {
+        // A compaction changes the hash, and an automatic one can follow `compareStores`.
+        if (compaction === null || !this.#hashes.has(member.name)) return;
+        const { hash } = finish(store.hashKv(0));
+        this.#hashes.set(member.name, { revision: store.revision, hash });
+      },
+    });
   }
 
   /** Hashes every store. Returns false if a store is corrupt. */
@@ -134,7 +144,7 @@ export class RunChecks {
   }
 
   /**
-   * Checks that a member has reopened the store that `compareStores` saw. Returns false if there is
+   * Checks that a member has reopened the store that was last hashed. Returns false if there is
    * nothing to compare.
    */
   compareReopened(member: SimulatedMember): boolean {
