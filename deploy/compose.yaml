@@ -1,7 +1,7 @@
 # Three members that find each other by name: `docker compose up`, then from the host
 # `etcdctl --endpoints localhost:2379,localhost:22379,localhost:32379 endpoint status -w table`.
 x-member: &member
-  image: kvorum:0.13.0
+  image: kvorum:0.14.0
   restart: unless-stopped
   stop_grace_period: 30s
 

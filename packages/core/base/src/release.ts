@@ -1,5 +1,5 @@
 /** The version of all packages of this project, which are released together. */
-export const KVORUM_VERSION = "0.13.0";
+export const KVORUM_VERSION = "0.14.0";
 
 /** Defined by the bundler, and undeclared when the compiled packages run directly. */
 declare const BUILD_COMMIT: string | null | undefined;
