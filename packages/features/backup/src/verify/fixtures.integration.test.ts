@@ -105,3 +105,17 @@ test("an archive with heartbeats and a replaced chain restores what its member r
     await state.close();
   }
 });
+
+test("an archive with a peer's clock offset rejects a time, and restores what its member reported", async (t) => {
+  const { context, chains } = await openFixture(t, "v1-peer-clocks");
+  const pointAt = (kind: "time" | "revision", value: number) =>
+    findRestorePoint(context.archive, chains, { kind, value }, "");
+  const timeMs = Date.parse("2027-01-08T19:48:46Z");
+  await assert.rejects(pointAt("time", timeMs), /a peer's clock was 10 s ahead/);
+  const state = await replayTo(context, await pointAt("revision", 9));
+  try {
+    assert.equal(state.digest().hashKv, 1771092347);
+  } finally {
+    await state.close();
+  }
+});

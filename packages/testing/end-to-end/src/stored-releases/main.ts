@@ -21,8 +21,9 @@ import { type Credentials, cluster } from "@kvorum/transport";
 import { corrupt } from "../recovery/damage.ts";
 import { addExternalNode } from "./external-node.ts";
 import { addFailedHost } from "./failed-host.ts";
-import { enableAuth, putSampleData, ROOT } from "./sample-data.ts";
-import { storedContent } from "./stored-content.ts";
+import { restore, restoreIdOf, setSchema } from "./restored-cluster.ts";
+import { enableAuth, putSampleData, putV2Data, ROOT } from "./sample-data.ts";
+import { storedContent, v2Store } from "./stored-content.ts";
 import {
   clientOf,
   prepareMember,
@@ -77,7 +78,7 @@ async function writeRelease(folder: string): Promise<void> {
   const command = kvorumServer();
   if (command === null)
     throw new Error("packages/commands/etcd is not built: run npm run build first");
-  const member = await prepareMember(command);
+  const member = await prepareMember(command, ["--enable-v2"]);
   try {
     await addFailedHost(member);
     await addExternalNode(member);
@@ -87,7 +88,10 @@ async function writeRelease(folder: string): Promise<void> {
       using client = clientOf(member);
       await putSampleData(client);
     }
+    await putV2Data(member.clientUrl);
     mkdirSync(folder, { recursive: true });
+    const v2 = `${JSON.stringify(await v2Store(member))}\n`;
+    for (const kind of ["clean", "crashed"]) writeFileSync(join(folder, `${kind}-v2.json`), v2);
     await writeContent(member, join(folder, "clean.jsonl"));
     await member.stop();
     pack(member, join(folder, "clean.tar.gz"), "clean");
@@ -106,6 +110,15 @@ async function writeRelease(folder: string): Promise<void> {
     writeFileSync(join(folder, "snapshot.db.gz"), gzipSync(readFileSync(snapshot)));
     await member.kill();
     pack(member, join(folder, "crashed.tar.gz"), "crashed");
+
+    restore(member, ["etcdutl", "snapshot", "restore", snapshot]);
+    await member.start();
+    setSchema(member);
+    await writeContent(member, join(folder, "restored.jsonl"), ROOT);
+    const restoreId = (await restoreIdOf(member)) ?? assert.fail("the member has no restore ID");
+    writeFileSync(join(folder, "restore-id.txt"), `${restoreId}\n`);
+    await member.stop();
+    pack(member, join(folder, "restored.tar.gz"), "restored");
 
     unpackData(join(folder, "clean.tar.gz"), member);
     await runIntoCorruption(member);

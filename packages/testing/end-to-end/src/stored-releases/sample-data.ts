@@ -1,5 +1,6 @@
 /** Populates a member with every kind of data that clients can store. */
 
+import assert from "node:assert/strict";
 import { authpb, etcdserverpb } from "@kvorum/proto";
 import { auth, type Client, kv, lease } from "@kvorum/transport";
 
@@ -32,6 +33,19 @@ export async function putSampleData(client: Client): Promise<void> {
   await client.unary(kv.compact, { revision: 150 });
   for (let i = 0; i < 20; i++) {
     await client.unary(kv.put, { key: text(`after/${i}`), value: text("v") });
+  }
+}
+
+export async function putV2Data(clientUrl: string): Promise<void> {
+  for (const [key, body] of [
+    ["old/text", "value=%C3%A9"],
+    ["old/binary", "value=%FF%00"],
+    ["empty", "dir=true"],
+    ["lasting", "value=v&ttl=2000000000"],
+  ] as const) {
+    const headers = { "Content-Type": "application/x-www-form-urlencoded" };
+    const response = await fetch(`${clientUrl}/v2/keys/${key}`, { method: "PUT", headers, body });
+    assert.ok(response.ok, await response.text());
   }
 }
 

@@ -4,6 +4,7 @@
  * what a later release serves.
  */
 
+import type { MemberProcess } from "@kvorum/testkit";
 import { auth, type Client, cluster, kv, lease, maintenance } from "@kvorum/transport";
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
@@ -51,4 +52,11 @@ export async function storedContent(client: Client): Promise<string[]> {
   const { hash } = await client.unary(maintenance.hashKv, {});
   lines.push({ hash });
   return lines.map((line) => JSON.stringify(line));
+}
+
+/** Returns the member's v2 store without the TTLs, which depend on the time. */
+export async function v2Store(member: MemberProcess): Promise<unknown> {
+  const response = await fetch(`${member.clientUrl}/v2/keys/?recursive=true&sorted=true`);
+  return JSON.parse(await response.text(), (key, value) => (key === "ttl" ? undefined : value))
+    .node;
 }

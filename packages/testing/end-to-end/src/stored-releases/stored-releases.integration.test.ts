@@ -6,18 +6,14 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import {
-  HANG_LIMIT_MS,
-  kvorumServer,
-  type MemberProcess,
-  repositoryRoot,
-  until,
-} from "@kvorum/testkit";
+import { HANG_LIMIT_MS, kvorumServer, repositoryRoot, until } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
+import { kv } from "@kvorum/transport";
 import { moveExternalNode, readExternalNode } from "./external-node.ts";
 import { readFailedHost } from "./failed-host.ts";
+import { restore, restoreIdOf, SCHEMA_PREFIX } from "./restored-cluster.ts";
 import { ROOT } from "./sample-data.ts";
-import { storedContent } from "./stored-content.ts";
+import { storedContent, v2Store } from "./stored-content.ts";
 import {
   clientOf,
   prepareMember,
@@ -28,6 +24,7 @@ import {
 } from "./stored-release.ts";
 
 const linesOf = (path: string): string[] => readFileSync(path, "utf8").trimEnd().split("\n");
+const jsonOf = (path: string) => JSON.parse(readFileSync(path, "utf8"));
 
 test("at least one release fixture exists", () => {
   assert.ok(storedReleases().length > 0, RELEASES_FOLDER);
@@ -64,8 +61,7 @@ for (const release of storedReleases()) {
       using client = clientOf(member, credentials);
       assert.deepEqual(await storedContent(client), linesOf(join(folder, `${kind}.jsonl`)));
       assert.doesNotMatch(member.output, /failed to read the peers' releases/);
-      if (existsSync(v2))
-        assert.deepEqual(await v2Store(member), JSON.parse(readFileSync(v2, "utf8")));
+      if (existsSync(v2)) assert.deepEqual(await v2Store(member), jsonOf(v2));
     });
   }
 
@@ -116,6 +112,22 @@ for (const release of storedReleases()) {
     });
   }
 
+  const restored = join(folder, "restored.tar.gz");
+  if (existsSync(restored)) {
+    test(`a cluster that ${release} restored keeps its data, restore ID and schema`, async () => {
+      await using member = await prepareMember(kvorumServer()!, ["--enable-v2"]);
+      unpackData(restored, member);
+      await member.start();
+      using client = clientOf(member, ROOT);
+      assert.deepEqual(await storedContent(client), linesOf(join(folder, "restored.jsonl")));
+      assert.deepEqual(await v2Store(member), jsonOf(join(folder, "crashed-v2.json")));
+      assert.equal(await restoreIdOf(member), linesOf(join(folder, "restore-id.txt"))[0]);
+      const key = Buffer.from(`${SCHEMA_PREFIX}a`);
+      await client.unary(kv.put, { key, value: Buffer.from("1") });
+      await assert.rejects(client.unary(kv.put, { key, value: Buffer.from("[]") }), /integer/);
+    });
+  }
+
   const damaged = join(folder, "damaged.tar.gz");
   if (existsSync(damaged)) {
     test(`a store that ${release} marked as damaged does not start, and its IDs outlive its WAL`, async () => {
@@ -138,14 +150,8 @@ for (const release of storedReleases()) {
 
 /** @param prepare - writes the input to `scratch`, and returns the arguments for `kvorum`. */
 async function checkRestore(folder: string, prepare: (scratch: string) => string[]): Promise<void> {
-  await using member = await prepareMember(kvorumServer()!);
-  rmSync(member.dataDirectory, { recursive: true });
-  const { argv } = member;
-  const copied = ["--name", "--data-dir", "--initial-cluster", "--initial-advertise-peer-urls"];
-  runProgram(join(repositoryRoot, "bin/kvorum"), [
-    ...prepare(dirname(member.dataDirectory)),
-    ...copied.map((flag) => `${flag}=${argv[argv.indexOf(flag) + 1]}`),
-  ]);
+  await using member = await prepareMember(kvorumServer()!, ["--enable-v2"]);
+  restore(member, prepare(dirname(member.dataDirectory)));
   await member.start();
   using client = clientOf(member, ROOT);
   // A restore creates a new cluster, so the member entry differs.
@@ -154,11 +160,7 @@ async function checkRestore(folder: string, prepare: (scratch: string) => string
     (await storedContent(client)).filter(isData),
     linesOf(join(folder, "crashed.jsonl")).filter(isData),
   );
-}
-
-/** Returns the member's v2 store without the TTLs, which depend on the time. */
-async function v2Store(member: MemberProcess): Promise<unknown> {
-  const response = await fetch(`${member.clientUrl}/v2/keys/?recursive=true&sorted=true`);
-  return JSON.parse(await response.text(), (key, value) => (key === "ttl" ? undefined : value))
-    .node;
+  // The releases that have this file also save v2 data in their snapshots.
+  if (existsSync(join(folder, "restored.tar.gz")))
+    assert.deepEqual(await v2Store(member), jsonOf(join(folder, "crashed-v2.json")));
 }
