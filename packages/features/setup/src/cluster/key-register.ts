@@ -6,7 +6,7 @@
 import { X509Certificate } from "node:crypto";
 import { join, parse } from "node:path";
 import { keyFileName, keyFilesIn, keyIdOf, REVOKED_KEYS_FOLDER } from "@kvorum/feature-kit/command";
-import type { Certificate } from "@kvorum/net";
+import { type Certificate, TlsInputError } from "@kvorum/net";
 import { FileBatch } from "../files/file-batch.ts";
 import { certificatePem, readCertificates } from "../files/pem-files.ts";
 import { isCa } from "../x509/ca.ts";
@@ -43,7 +43,7 @@ export function knownKeys(cluster: ClusterDirectory, outside: readonly string[] 
     ...cluster.replacedCertificateFiles(),
     ...outside,
   ]
-    .map((path) => ({ path, certificate: readCertificates(path)[0] }))
+    .flatMap(readLeaf)
     .filter(({ certificate }) => !isCa(certificate))
     .map((file) => ({ ...file, name: holderOf(file.path, file.certificate) }));
   const byKey = (list: Sighting[]) => Map.groupBy(list, ({ certificate }) => keyIdOf(certificate));
@@ -56,6 +56,16 @@ export function knownKeys(cluster: ClusterDirectory, outside: readonly string[] 
     const isRevoked = revokedIds.has(keyId);
     return { keyId, name, certificates, files, path: files[0] ?? path, isRevoked };
   });
+}
+
+/** Skips an unusable file, such as a copy in DER that an operator has added. */
+function readLeaf(path: string): { path: string; certificate: Certificate }[] {
+  try {
+    return [{ path, certificate: readCertificates(path)[0] }];
+  } catch (error) {
+    if (error instanceof TlsInputError) return [];
+    throw error;
+  }
 }
 
 /** Returns the name that a certificate file stands for. A member's files are named after its ports. */

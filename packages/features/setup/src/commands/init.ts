@@ -1,6 +1,7 @@
 /** `kvorum init`: writes a new cluster, or changes the members of the cluster in `--out`. */
 
 import { join, resolve } from "node:path";
+import { messageOf } from "@kvorum/base";
 import { badArguments, type Run } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import type { Extension } from "@kvorum/server/extension";
@@ -70,7 +71,14 @@ async function init(session: Session, extensions: readonly Extension[]): Promise
   const result = await (ClusterDirectory.exists(out) ? addMembers(job) : createCluster(job));
   session.signal.throwIfAborted();
   batch.commit();
-  recordFolders(new ClusterDirectory(out));
+  try {
+    recordFolders(new ClusterDirectory(out));
+  } catch (error) {
+    // The folders are written, so the operator needs the steps. A later command records the keys.
+    session.note(
+      `Warning: the new keys are not recorded in ${join(out, layout.ISSUED_KEYS_FOLDER)}: ${messageOf(error)}`,
+    );
+  }
   report(job, result);
 }
 

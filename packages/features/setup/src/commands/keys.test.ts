@@ -46,6 +46,26 @@ test("a name with a valid key needs --new-key, even after its folder was given a
   await space.rejects(["cert", "revoke", space.path("ca/ca.crt")], /is a CA/);
 });
 
+test("a *.crt file that is not PEM does not stop issue or init", async () => {
+  using space = new Workspace();
+  await space.init("a=db1");
+  writeFileSync(space.path("admin/der.crt"), readCertificates(space.path("admin/root.crt"))[0].raw);
+  await space.cert("issue", "app");
+  await space.init("b=db2");
+  assert.equal(new Set(await space.states()).size, 4);
+});
+
+test("init prints the steps for a new member even if it cannot record its keys", async () => {
+  using space = new Workspace();
+  await space.init("a=db1");
+  rmSync(space.path("ca/issued"), { recursive: true });
+  writeFileSync(space.path("ca/issued"), "");
+  const { exit, stdout, stderr } = await space.run(["init", "b=db2", "--out", space.out]);
+  assert.equal(exit, 0);
+  assert.match(stdout, /install\.sh/);
+  assert.match(stderr, /Warning: the new keys are not recorded/);
+});
+
 test("renew skips a key if a member's CRL lists any of its certificates", async () => {
   using space = new Workspace();
   await space.init("a=db1");
