@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import fs, { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { bytesToText } from "@kvorum/base";
 import { until } from "@kvorum/base/testing";
 import { startCommand } from "./child-command.ts";
-import { windowsInvocation } from "./invocation.ts";
+import { invocationOf, windowsInvocation } from "./invocation.ts";
 
 function runScript(t: TestContext, script: string, args: string[] = [], variables = {}) {
   const directory = mkdtempSync(join(tmpdir(), "kvorum-child-"));
@@ -42,6 +43,21 @@ test("a command receives arguments and variables that are not UTF-8", { skip }, 
     assert.equal((await child.exited).code, 0);
     assert.equal(read("out"), `${raw}||a\\n|${raw}|`);
     assert.equal(read("env").includes(`not.an.identifier=${raw}\0`), "not.an.identifier" in others);
+  }
+});
+
+test("without /proc, U+FFFD is rejected only if Node.js may have substituted it", { skip }, (t) => {
+  const read = t.mock.method(fs, "readFileSync", () => assert.fail("no /proc"));
+  syncBuiltinESMExports();
+  process.env["KVORUM_INHERITED"] = "\ufffd";
+  try {
+    assert.deepEqual(invocationOf(["job"], { ADDED: "\ufffd" }).env, { ADDED: "\ufffd" });
+    assert.throws(() => invocationOf(["job"], process.env), /not valid UTF-8/);
+    assert.throws(() => invocationOf(["job", "\ufffd"], {}), /not valid UTF-8/);
+  } finally {
+    delete process.env["KVORUM_INHERITED"];
+    read.mock.restore();
+    syncBuiltinESMExports();
   }
 });
 

@@ -26,9 +26,11 @@ export function invocationOf(command: Command, env: Variables): Invocation {
 
 /** Restores the inherited variables in which Node.js has replaced bytes with U+FFFD. */
 function withOriginalBytes(command: Command, env: Variables): Variables {
-  if (![...command, ...Object.entries(env).flat()].some((text) => text?.includes("\ufffd"))) {
-    return env;
-  }
+  // The other variables, such as a watched value, were not decoded by Node.js.
+  const decoded = Object.entries(env).filter(
+    ([name, value]) => (process.env[name] ?? "") === (value ?? ""),
+  );
+  if (![...command, ...decoded.flat()].some((text) => text?.includes("\ufffd"))) return env;
   let inherited: string[];
   try {
     inherited = readFileSync("/proc/self/environ", "latin1").split("\0");
