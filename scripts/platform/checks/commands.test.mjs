@@ -25,7 +25,7 @@ test("etcdctl runs a command under a lock, and doctor examines the member", asyn
   const withoutMetrics = JSON.parse(output)
     .checks.filter(({ skipped }) => skipped.includes("m: metrics are not available"))
     .map(({ id }) => id);
-  assert.deepEqual(withoutMetrics, process.platform === "linux" ? [] : ["memory", "features"]);
+  assert.deepEqual(withoutMetrics, []);
 });
 
 test("etcdctl lock kills its command and that command's children if the lock is lost", async (t) => {

@@ -118,6 +118,12 @@ function diagnosis({ before, after, member, others, cluster }: Change = {}) {
   });
 }
 
+test("a memory limit is reported as unchecked if a member lacks /proc", () => {
+  const { residentBytes: _, ...after } = reading(100_010);
+  const { skipped } = diagnosis({ member: { after } }).checks.find(({ id }) => id === "memory")!;
+  assert.deepEqual(skipped, ["m1: its resident memory is not available"]);
+});
+
 test("a healthy, busy cluster has no findings at the default thresholds", () => {
   const { status, findings, checks } = diagnosis();
   assert.deepEqual([status, findings], ["ok", []]);

@@ -243,5 +243,8 @@ test("readProcessFacts() parses Linux's /proc files, even with spaces in the pro
       throw new Error("missing");
     },
   });
-  assert.ok(Object.values(nothing).every((value) => Number.isNaN(value)));
+  // Doctor needs the start time to subtract counters.
+  const { startTimeSeconds, ...others } = nothing;
+  assert.equal(startTimeSeconds, performance.timeOrigin / 1000);
+  assert.ok(Object.values(others).every((value) => Number.isNaN(value)));
 });

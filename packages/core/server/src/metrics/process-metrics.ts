@@ -3,7 +3,7 @@
  * metric families of the Go runtime are not emulated. A few Node.js families are exported instead.
  *
  * The OS metrics come from Linux-specific files. If a file is missing or unreadable, its metrics
- * are omitted.
+ * are omitted, except for the start time.
  */
 
 import { readdirSync, readFileSync } from "node:fs";
@@ -66,7 +66,8 @@ export function readProcessFacts(files: ProcessFiles): ProcessFacts {
   const network = attempt(() => readNetwork(files.read("/proc/self/net/dev")), [NaN, NaN] as const);
   return {
     cpuSeconds: (numberAt(11) + numberAt(12)) / TICKS_PER_SECOND,
-    startTimeSeconds: bootSeconds + numberAt(19) / TICKS_PER_SECOND,
+    startTimeSeconds:
+      bootSeconds + numberAt(19) / TICKS_PER_SECOND || performance.timeOrigin / 1000,
     virtualBytes: numberAt(20),
     residentBytes: Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? Number.NaN) * 1024,
     // Exclude the descriptor that is opened to list the directory.

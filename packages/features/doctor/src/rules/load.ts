@@ -43,6 +43,8 @@ function checkReads(report: Report, member: Reached): void {
 
 function checkMemory(evidence: Evidence, report: Report, member: Reached): void {
   const limit = evidence.memoryLimitBytes ?? Number.POSITIVE_INFINITY;
+  if (evidence.memoryLimitBytes !== null && member.after["residentBytes"] === undefined)
+    report.skip(`${member.name}: its resident memory is not available`);
   const resident = member.after["residentBytes"] ?? 0;
   const rejections = increase(member, "heapRejections");
   if (rejections === 0 && resident <= 0.9 * limit) return;
