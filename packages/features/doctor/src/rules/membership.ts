@@ -266,6 +266,16 @@ export const membership: Rule = {
     checkLearners(evidence, report);
     if (evidence.memberList === null) {
       report.skip("the member list is not available");
+      const proxy = evidence.members.find(({ isProxy }) => isProxy);
+      if (proxy === undefined) return;
+      report.find({
+        severity: "warning",
+        summary: "A gRPC proxy hides the members",
+        evidence: `${proxy.endpoint} lists proxies instead of members.`,
+        cause: "Doctor sees only the member that serves each request, so it can miss a failed one.",
+        advice: "Pass the members' client URLs.",
+        commands: ["kvorum doctor --endpoints=CLIENT_URL"],
+      });
       return;
     }
     report.examined();

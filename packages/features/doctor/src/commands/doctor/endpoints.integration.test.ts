@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { test } from "node:test";
-import { freePorts, until } from "@kvorum/base/testing";
+import { boundToThisProcess, freePorts, until } from "@kvorum/base/testing";
 import { kvorumServer, MemberProcess, withCluster } from "@kvorum/testkit";
 import { doctor } from "../../testing/doctor.ts";
 
@@ -16,6 +17,29 @@ test("a metrics URL is a finding, because it serves no alarms", async () => {
       .map(({ summary }) => summary);
   assert.match((await summaries(url)).join(), /^Doctor can read only the metrics of /);
   assert.deepEqual(await summaries(member.clientUrl), []);
+});
+
+test("a gRPC proxy is a finding, and is not counted as a member", async () => {
+  await using member = await MemberProcess.start({ command: kvorumServer()! });
+  const [address, advertised] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const [program, ...args] = boundToThisProcess([
+    ...kvorumServer()!.argv,
+    ...["grpc-proxy", "start", `--endpoints=${member.clientUrl}`, `--listen-addr=${address}`],
+    `--advertise-client-url=${advertised}`,
+  ]);
+  using _proxy = spawn(program, args, { stdio: "ignore" });
+  await until(() =>
+    fetch(`http://${address}/health`).then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  );
+  const summaries = async (endpoints: string) =>
+    (await doctor(endpoints)).findings
+      .filter(({ check }) => ["availability", "identity", "membership"].includes(check))
+      .map(({ summary }) => summary);
+  assert.deepEqual(await summaries(address!), ["A gRPC proxy hides the members"]);
+  assert.deepEqual(await summaries(`${address},${member.clientUrl}`), []);
 });
 
 test("a restarted member without a quorum is not reported as stopped", async () => {

@@ -5,7 +5,7 @@
 
 import { type Connection, withSystemCas } from "@kvorum/connection";
 import { readMetrics, readSettings } from "@kvorum/feature-kit";
-import type { Session } from "@kvorum/feature-kit/command";
+import { isProxyList, type Session } from "@kvorum/feature-kit/command";
 import type { Etcd } from "@kvorum/library";
 import { HttpClient } from "@kvorum/net";
 import type { etcdserverpb } from "@kvorum/proto";
@@ -26,6 +26,7 @@ export type Reading = Pick<
   | "version"
   | "error"
   | "members"
+  | "isProxy"
   | "clockOffsetMs"
   | "peerUrlMismatch"
   | "dialUrls"
@@ -94,13 +95,16 @@ export class MemberProbe {
     // A /metrics page alone does not prove that the server is etcd.
     const isReached = status !== null || (metrics !== null && metrics.id !== null);
     const listedAlarms = this.isKvorum ? alarmsOfMetrics(page.text!) : null;
+    // A gRPC proxy lists proxies instead of members, and without peer URLs.
+    const isProxy = isProxyList(members?.map(({ peerUrls }) => ({ peerURLs: peerUrls })) ?? []);
     return {
       alarms: status === null ? listedAlarms : alarmsOfStatus(status.errors),
       id: status?.header?.memberId.toString(16) ?? metrics?.id ?? null,
       clusterId: status?.header?.clusterId.toString(16) ?? null,
       version: status?.version ?? metrics?.version ?? null,
       error: isReached ? error : (page.error ?? error),
-      members,
+      members: isProxy ? null : members,
+      isProxy,
       peerUrlMismatch: /^\[-]peer_urls failed: (.*)/m.exec(readiness?.text ?? "")?.[1],
       dialUrls: [
         ...(page.text ?? "").matchAll(/^kvorum_peer_dial_url\{member="(.*)",url="(.*)"\}/gm),
