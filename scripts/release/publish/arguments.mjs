@@ -32,7 +32,7 @@ const REQUIRED = {
   tag: [(tag) => /^v\d+\.\d+\.\d+$/.test(tag), "vX.Y.Z"],
   repository: [
     (url) => /^https:\/\/[\w.-]+\/[\w.-]+\/[\w.-]+(?<!\.git)$/.test(url),
-    "https://HOST/OWNER/NAME, without .git",
+    "https://HOST/OWNER/NAME, without a port or .git",
   ],
   "npm-registry": [
     (url) => /^https?:\/\/[^@\s]+$/.test(url) && URL.canParse(url),

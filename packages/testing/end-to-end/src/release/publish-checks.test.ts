@@ -36,6 +36,7 @@ test("publish rejects invalid arguments", () => {
     ["--tag=v1.2.3-rc.1", /--tag must be/],
     ["--repository=owner/name", /--repository must be/],
     ["--repository=https://localhost/owner/name.git", /--repository must be/],
+    ["--repository=https://localhost:8443/owner/name", /without a port/],
     ["--npm-registry=", /--npm-registry must be/],
     ["--npm-registry=http://user:password@localhost/", /without credentials/],
     ["--image-name=owner/kvorum", /--image-name must be/],
