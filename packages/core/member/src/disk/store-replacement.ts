@@ -34,9 +34,15 @@ export interface StoreReplacementOptions {
 export class StoreReplacement {
   readonly #options: StoreReplacementOptions;
   #hasStopped = false;
+  #isFlushing = false;
 
   constructor(options: StoreReplacementOptions) {
     this.#options = options;
+  }
+
+  /** Whether a restart still needs the received database of the last replacement. */
+  get isFlushing(): boolean {
+    return this.#isFlushing;
   }
 
   /** Saves the snapshot file outside the log, so that a restart can find the matching database. */
@@ -74,7 +80,9 @@ export class StoreReplacement {
         disk.store.reload(disk.backend, at, arrived.keyIndex);
         built.discard();
         logger.info("applied snapshot", { ...fields, "current-applied-index": index });
+        this.#isFlushing = true;
         disk.backend.flush((flushError) => {
+          this.#isFlushing = false;
           if (flushError === null && !this.#hasStopped) {
             disk.snapshotFiles.removeDatabasesBelow(index + 1);
           }

@@ -42,6 +42,7 @@ function receiver(site: SnapshotFixture, takes: boolean) {
     snapshotArriving: () => async (install) => install(),
     disk: site.disk,
     files,
+    replacement,
     engine: site.engine,
     timers: soonTimers,
     hashSeed: 0,
@@ -176,4 +177,18 @@ test("open() accepts one snapshot at a time, and abort() allows the next", () =>
     () => incoming.open({ ...snapshotMessage(9), snapshot: null }, null),
     SnapshotRejected,
   );
+});
+
+test("a duplicate snapshot is rejected until the previous one is durable", async (t) => {
+  const site = snapshotFixture();
+  const { incoming, log } = receiver(site, true);
+  const flush = t.mock.method(site.disk.backend, "flush", () => {});
+  const sink = incoming.open(snapshotMessage(40), null);
+  sink.write(await leaderDatabase(40));
+  await sink.finish();
+  await new Promise((resolve) => setImmediate(resolve));
+  assert.deepEqual(log, ["offered", "installed"]);
+  assert.throws(() => incoming.open(snapshotMessage(40), null), SnapshotRejected);
+  flush.mock.calls[0]!.arguments[0]!(null);
+  incoming.open(snapshotMessage(40), null).abort();
 });

@@ -21,6 +21,7 @@ import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { Disk } from "../disk/disk.ts";
 import type { FileJobs } from "../disk/file-jobs.ts";
 import { loadIndex } from "../disk/long-steps.ts";
+import type { StoreReplacement } from "../disk/store-replacement.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
 
 /** Protects the current store, and calls `install`. Both return whether Raft accepted the snapshot. */
@@ -32,6 +33,7 @@ export interface IncomingSnapshotsOptions {
   readonly engine: BackendEngine;
   readonly logger: Logger;
   readonly loop: Pick<EffectLoop, "takeSnapshot" | "isReplacingStore">;
+  readonly replacement: Pick<StoreReplacement, "isFlushing">;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly hashSeed: number;
@@ -77,8 +79,9 @@ export class IncomingSnapshots {
       throw new SnapshotRejected("the message contains no snapshot");
     }
     if (this.#hasStopped) throw new SnapshotRejected("server stopped");
-    const { disk, engine, loop } = this.#options;
-    if (this.#arriving !== null || loop.isReplacingStore) {
+    const { disk, engine, loop, replacement } = this.#options;
+    // A duplicate has the file name of the previous database, which is needed until the flush ends.
+    if (this.#arriving !== null || loop.isReplacingStore || replacement.isFlushing) {
       throw new SnapshotRejected("another snapshot is being received");
     }
     if (format !== null && format !== engine.copies?.format) {

@@ -34,17 +34,29 @@ export function createLog(context: MemberContext, archive: LogArchive) {
     timeoutMs: context.requestTimeoutMs,
   });
   stops.afterLoop.defer(() => readIndexes.failAll(new RequestError("Stopped")));
+  const replacement = stops.tasks.use(new StoreReplacement(context));
   const loop = new EffectLoop({
     ...context,
     node,
     readIndexes,
     log: disk.log,
     wal: disk.wal,
-    replacement: stops.tasks.use(new StoreReplacement(context)),
+    replacement,
     entryTimes: environment.entryTimes,
     proposals: waiters,
     hardState: disk.log.hardState(),
     appliedIndex: disk.log.firstIndex() - 1,
   });
-  return { loopHolds, jobs, files, checkpoints, node, ids, waiters, readIndexes, loop };
+  return {
+    loopHolds,
+    jobs,
+    files,
+    checkpoints,
+    node,
+    ids,
+    waiters,
+    readIndexes,
+    replacement,
+    loop,
+  };
 }

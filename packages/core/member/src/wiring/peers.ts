@@ -147,11 +147,12 @@ function createSnapshotTransfers(
 ) {
   const { clock, metrics, stops } = context;
   const { engine, hashSeed } = context.environment;
-  const { checkpoints, files, loop, node } = log;
+  const { checkpoints, files, loop, node, replacement } = log;
   const incoming = new IncomingSnapshots({
     ...context,
     files,
     loop,
+    replacement,
     engine,
     hashSeed,
     snapshotArriving,
