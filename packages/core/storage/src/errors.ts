@@ -36,6 +36,8 @@ export type StorageErrorCode =
   | "commit-stalled"
   /** The store cannot be replaced while it is open elsewhere. It is unchanged and stays usable. */
   | "in-use"
+  /** A defragmentation failed, with `cause`. No data is lost. */
+  | "defragmentation-failed"
   /** A view was closed so that a snapshot could replace the store. The store stays usable. */
   | "interrupted"
   /** The object was used after close(), or after one of the fatal errors above. */

@@ -2,13 +2,13 @@
 
 import { formatSize } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
-import { StorageError } from "@kvorum/storage";
+import { isOutOfSpace, StorageError } from "@kvorum/storage";
 import type { MemberEnvironment } from "../common/member-options.ts";
 import type { Disk } from "./disk.ts";
 
 /**
  * Defragments the store while reads and writes continue. On failure, rejects with StorageError
- * `in-use` or RequestError NoSpace, and loses no data.
+ * `in-use` or `defragmentation-failed`, or with RequestError NoSpace, and loses no data.
  */
 export async function defragment(
   { backend, directory }: Disk,
@@ -24,7 +24,8 @@ export async function defragment(
   } catch (error) {
     logger.warn("failed to defragment", { error: String(error) });
     if (error instanceof StorageError && error.code === "in-use") throw error;
-    throw new RequestError("NoSpace");
+    if (isOutOfSpace(error)) throw new RequestError("NoSpace");
+    throw new StorageError("defragmentation-failed", { action: "defragment", path, cause: error });
   } finally {
     metrics.defragInflight.set(0);
   }

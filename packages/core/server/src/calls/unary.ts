@@ -139,6 +139,8 @@ export function failCall(
     call.fail(GrpcStatus.Internal, `grpc: error unmarshalling request: proto: ${error.message}`);
   } else if (error instanceof StorageError && error.code === "in-use") {
     call.fail(GrpcStatus.FailedPrecondition, `etcdserver: ${messageOf(error.cause)}`);
+  } else if (error instanceof StorageError && error.code === "defragmentation-failed") {
+    call.fail(GrpcStatus.Unknown, `etcdserver: defragmentation failed: ${messageOf(error.cause)}`);
   } else if (error instanceof StorageError && error.code === "interrupted") {
     call.fail(GrpcStatus.Unavailable, `etcdserver: ${messageOf(error.cause)}`);
   } else {

@@ -146,7 +146,7 @@ test("a failed snapshot save stops the member without losing data", { skip }, as
 
 const COPY = "member/snap/kvorum.mdb.1.tmp";
 
-test("a defragmentation that runs out of space fails and the member keeps serving", {
+test("a failed defragmentation names its cause, and the member keeps serving", {
   skip,
 }, async (t) => {
   t.diagnostic(`seed ${SEED}`);
@@ -171,7 +171,10 @@ test("a defragmentation that runs out of space fails and the member keeps servin
       const paths = plan.paths!.map((path) => join(member.dataDirectory, path));
       await using tracer = await SystemCallFaults.attach(member.pid!, { ...plan, paths });
       const rejected = await defragment(client);
-      assert.deepEqual(rejected, [8, "etcdserver: mvcc: database space exceeded"], plan.calls);
+      const expected = plan.effect.includes("ENOSPC")
+        ? /^8,etcdserver: mvcc: database space exceeded$/
+        : /^2,etcdserver: defragmentation failed: cannot .*(i\/o error|input\/output error|too many open files)/i;
+      assert.match(rejected.join(), expected, plan.calls);
       assert.equal(tracer.faults().length, 1);
     }
     const soFar = load.acknowledgements.length;
