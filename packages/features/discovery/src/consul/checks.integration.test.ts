@@ -129,9 +129,9 @@ test("a password in a check's URL is sent to the target, and appears in no respo
   const { etcd, ok, output, register, send } = await startWithChecker(t);
   const target = await startTarget(t);
   const service = (HTTP: string) => ({ Name: "web", Check: { HTTP, Interval: "1s" } });
-  await register(service(`http://monitor:s3cr%40t@${target.address}/up`));
+  await register(service(`http://monitor:s3cr%40t%E4%@${target.address}/up`));
   await until(async () => (await ok("GET health/service/web?passing")).json.length === 1);
-  const encoded = btoa("monitor:s3cr@t");
+  const encoded = btoa("monitor:s3cr@t\xe4%");
   assert.equal(target.requests[0]!.headers.authorization, `Basic ${encoded}`);
 
   const texts = (await etcd.getAll({ prefix: "kvorum/catalog/" })).map(({ value }) => value);
