@@ -18,6 +18,12 @@ test("times are accepted in RFC 3339, also with a space or a short offset", () =
   }
 });
 
+test("times and ages are accepted by a Node.js without Temporal", (t) => {
+  if ("Temporal" in globalThis) t.mock.property(globalThis, "Temporal", undefined);
+  assert.equal(parse("2026-12-30T19:35Z"), Date.UTC(2026, 11, 30, 19, 35));
+  assert.equal(parse("15m"), NOW - 900_000);
+});
+
 test("ages are accepted with spaces, words, days and weeks", () => {
   for (const [text, minutes] of Object.entries({
     "1 hour ago": 60,

@@ -3,6 +3,8 @@
 import { parseDuration, ValueError } from "@kvorum/base";
 
 const MAX_CHARS = 200;
+const INSTANT =
+  /^(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d)(?::?(\d\d)(?::?(\d\d)(?:[.,](\d{1,9}))?)?)?(?:Z|([+-]\d\d)(?::?(\d\d))?)$/i;
 
 /** Each unit as a multiple of one of Go's. Months and years are absent, because their lengths vary. */
 const UNITS: readonly (readonly [names: RegExp, factor: number, unit: string])[] = [
@@ -40,13 +42,18 @@ function parseTime(text: string, invalid: (reason: string) => Error): number | n
   return timeMs;
 }
 
+/** Avoids `Temporal`, which Node.js lacks if it is built with the system's ICU, as by Homebrew. */
 function instantOf(text: string): number | null {
-  try {
-    return Temporal.Instant.from(text).epochMilliseconds;
-  } catch (error) {
-    if (error instanceof RangeError) return null;
-    throw error;
-  }
+  const match = INSTANT.exec(text);
+  if (match === null) return null;
+  const [, year, month, day, hour, minute = "00", second = "00", fraction = "0"] = match;
+  const [offsetHours = "+00", offsetMinutes = "00"] = match.slice(8);
+  const date = `${year}-${month}-${day}`;
+  // `Date.parse` accepts February 30.
+  if (new Date(date).getUTCDate() !== Number(day)) return null;
+  const time = `${hour}:${minute}:${second}.${fraction}${offsetHours}:${offsetMinutes}`;
+  const timeMs = Date.parse(`${date}T${time}`);
+  return Number.isNaN(timeMs) ? null : timeMs;
 }
 
 /** Converts an age to one of Go's durations, and returns its milliseconds or NaN. */
