@@ -74,8 +74,11 @@ export const RENEWAL_DEFERRED = -1;
 export interface PeerMembership {
   readonly clusterId: bigint;
   readonly members: readonly etcdserverpb.Member[];
-  /** Set if a Kvorum member reports that its cluster was restored, and has had a quorum since. */
-  readonly isRestored?: true;
+  /**
+   * The hash of the member's `--initial-cluster-token`. Only a Kvorum member reports it, and only if
+   * its cluster was restored and has had a quorum since.
+   */
+  readonly clusterTokenHash?: string;
 }
 
 /**

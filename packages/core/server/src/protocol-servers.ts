@@ -7,6 +7,7 @@ import { PeerRequestHandler } from "@kvorum/peer";
 import type { Logger } from "@kvorum/telemetry";
 import { checkPromotion } from "./auth/promotion-credentials.ts";
 import { CallLog } from "./calls/slow-calls.ts";
+import { clusterTokenHashOf } from "./cluster/founding.ts";
 import { type FeatureGate, featureGates } from "./config/feature-gates.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import { Http2Exchange } from "./http/http2-exchange.ts";
@@ -61,6 +62,7 @@ export function createServers(
   const requests = new PeerRequestHandler({
     services: peerServices(member.replica, (token) => checkPromotion(member, token)),
     clusterId: member.clusterId,
+    clusterTokenHash: clusterTokenHashOf(config),
     status: () => extensions.status.local(member),
     tokens: sharing?.table.bind(sharing),
     maintenance: {

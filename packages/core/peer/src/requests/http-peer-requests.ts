@@ -22,7 +22,7 @@ import {
   type RenewalBatch,
   type RequestLimits,
 } from "../requests-port.ts";
-import { KVORUM_HEADER, RESTORE_HEADER } from "./kvorum-header.ts";
+import { CLUSTER_TOKEN_HEADER, KVORUM_HEADER } from "./kvorum-header.ts";
 import { decodeLease } from "./lease-response.ts";
 import { MAX_STATUS_BYTES } from "./limits.ts";
 import { decodeMemberList } from "./member-list.ts";
@@ -79,8 +79,8 @@ export class HttpPeerRequests implements PeerRequests {
       const clusterId = parseHexId(headers["x-etcd-cluster-id"]);
       const members = decodeMemberList(bytesToUtf8(body));
       if (clusterId === null || members === null) return null;
-      const isRestored = headers[RESTORE_HEADER.toLowerCase()] !== undefined;
-      return { clusterId, members, ...(isRestored && { isRestored }) };
+      const hash = headers[CLUSTER_TOKEN_HEADER.toLowerCase()];
+      return { clusterId, members, ...(typeof hash === "string" && { clusterTokenHash: hash }) };
     });
   }
 

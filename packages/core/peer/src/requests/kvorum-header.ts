@@ -9,3 +9,6 @@ export const KVORUM_HEADER_VALUE = "3";
 
 /** Carries `PeerReceiver.restoreId`, if it is known. */
 export const RESTORE_HEADER = "X-Kvorum-Restore";
+
+/** Carries `PeerMembership.clusterTokenHash`. */
+export const CLUSTER_TOKEN_HEADER = "X-Kvorum-Cluster-Token";

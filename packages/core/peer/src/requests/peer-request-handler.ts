@@ -24,7 +24,12 @@ import {
 } from "../requests-port.ts";
 import { readBoundedBody } from "./bounded-body.ts";
 import { parseUint64 } from "./exact-json.ts";
-import { KVORUM_HEADER, KVORUM_HEADER_VALUE, RESTORE_HEADER } from "./kvorum-header.ts";
+import {
+  CLUSTER_TOKEN_HEADER,
+  KVORUM_HEADER,
+  KVORUM_HEADER_VALUE,
+  RESTORE_HEADER,
+} from "./kvorum-header.ts";
 import { encodeLeaseHead } from "./lease-response.ts";
 import {
   MAX_HASH_REQUEST_BYTES,
@@ -46,6 +51,8 @@ import {
 export interface PeerRequestHandlerOptions {
   readonly services: PeerServices;
   readonly clusterId: bigint;
+  /** See `PeerMembership.clusterTokenHash`. */
+  readonly clusterTokenHash?: string;
   /** Returns the JSON value for `/kvorum/status`. If absent, the path is not served. */
   readonly status?: () => object;
   /** Builds the table for `/kvorum/tokens`. If absent, the path is not served. */
@@ -129,10 +136,14 @@ export class PeerRequestHandler {
   }
 
   #members({ response }: Exchange): void {
-    const { services } = this.#options;
+    const { services, clusterTokenHash } = this.#options;
     this.#nameCluster(response);
     const restoreId = services.restoreId?.() ?? null;
-    if (restoreId !== null) response.setHeader(RESTORE_HEADER, restoreId);
+    if (restoreId !== null) {
+      response.setHeader(RESTORE_HEADER, restoreId);
+      if (clusterTokenHash !== undefined)
+        response.setHeader(CLUSTER_TOKEN_HEADER, clusterTokenHash);
+    }
     respond(response, 200, "application/json", encodeMemberList(services.members()));
   }
 

@@ -4,7 +4,7 @@ import { FakePeerRequests, fakeMember, recordLog } from "@kvorum/member/testing"
 import type { PeerMembership, PeerVersions } from "@kvorum/peer";
 import { parseServerUrls } from "../config/server-url.ts";
 import { decideBootstrap } from "./bootstrap.ts";
-import { newBootstrap, unfinishedBootstrap } from "./founding.ts";
+import { clusterTokenHashOf, newBootstrap, unfinishedBootstrap } from "./founding.ts";
 import type { BootstrapConfig } from "./peer-membership.ts";
 
 interface Fixture {
@@ -460,6 +460,7 @@ test("decideBootstrap() does not bootstrap an empty cluster next to a restored o
   const newToken = newBootstrap({ ...initial, initialClusterToken: "x" });
   const listOf = (list: typeof members) =>
     list.map(({ id, name, peerUrls }) => fakeMember({ ID: id, name, peerURLs: [...peerUrls] }));
+  const clusterTokenHash = clusterTokenHashOf(initial);
   const cases: [PeerMembership, RegExp | null][] = [
     [{ clusterId: restoredId, members: [unstarted, other] }, /rejoin .* --peer http:\S+:3'/],
     [{ clusterId: unrelatedId, members: [unstarted, other] }, /rejoin/],
@@ -467,8 +468,9 @@ test("decideBootstrap() does not bootstrap an empty cluster next to a restored o
     [{ clusterId: restoredId, members: [other] }, /restored copy.*new --initial-cluster-token/],
     [{ clusterId: restoredId, members: [] }, /restored copy/],
     [{ clusterId: unrelatedId, members: [started, other] }, null],
-    [{ clusterId: unrelatedId, members: [started, other], isRestored: true }, /restored cluster/],
-    [{ clusterId: unrelatedId, members: [other], isRestored: true }, null],
+    [{ clusterId: unrelatedId, members: [started, other], clusterTokenHash }, /restored cluster/],
+    [{ clusterId: unrelatedId, members: [started, other], clusterTokenHash: "old" }, null],
+    [{ clusterId: unrelatedId, members: [other], clusterTokenHash }, null],
     [{ clusterId: unrelatedId, members: [{ ...unstarted, name: "" }, other] }, null],
     [{ clusterId: unrelatedId, members: [{ ...other, name: "a" }] }, null],
     [{ clusterId: newToken.clusterId, members: listOf(newToken.members) }, null],

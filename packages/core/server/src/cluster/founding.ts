@@ -1,6 +1,6 @@
 /** The identity of an initial member of a new cluster, which it derives from its flags. */
 
-import { createHash, randomUUID } from "node:crypto";
+import { createHash, hash, randomUUID } from "node:crypto";
 import { assert, ValueError } from "@kvorum/base";
 import type { Bootstrap, BootstrapMember } from "@kvorum/member";
 import type { PeerMembership } from "@kvorum/peer";
@@ -17,6 +17,10 @@ import {
 } from "./peer-membership.ts";
 
 const sha1 = (bytes: Uint8Array): Uint8Array => createHash("sha1").update(bytes).digest();
+
+/** Members compare hashes, because a token can be a discovery URL that contains a password. */
+export const clusterTokenHashOf = (config: Pick<BootstrapConfig, "initialClusterToken">): string =>
+  hash("sha256", config.initialClusterToken);
 
 /**
  * Derives the bootstrap of a new cluster from the settings alone, so that all initial members
@@ -82,7 +86,7 @@ export async function foundNew(
   const others = otherUrls(parseInitialCluster(config.initialCluster), config.name);
   for (const url of others) {
     const found = await probeMembership(url, ports.requests);
-    const rejection = found && foundingRejection(bootstrap, found, url);
+    const rejection = found && foundingRejection(config, bootstrap, found, url);
     if (rejection !== null) return rejection;
   }
   return bootstrap;
@@ -96,6 +100,7 @@ export async function foundNew(
  * the same flags could otherwise form a second, empty cluster next to the restored one.
  */
 function foundingRejection(
+  config: BootstrapConfig,
   bootstrap: Bootstrap,
   found: PeerMembership,
   url: string,
@@ -120,11 +125,11 @@ function foundingRejection(
   }
   // A restore keeps the upper 32 bits of the cluster ID, and a new token does not.
   if (found.clusterId >> 32n !== bootstrap.clusterId >> 32n) {
-    // A snapshot file has no cluster ID to keep.
-    if (byName === undefined || found.isRestored !== true) return null;
+    // A snapshot file has no cluster ID to keep, so only the tokens show whether the flags are new.
+    if (byName === undefined || found.clusterTokenHash !== clusterTokenHashOf(config)) return null;
     return (
       `${startedRejection(byName.ID)} in the restored cluster at ${url}; ` +
-      "replace this member, or stop that cluster's members to create an empty cluster"
+      "replace this member, or pass a new --initial-cluster-token to create an empty cluster"
     );
   }
   if (byName !== undefined) return startedRejection(byName.ID);
