@@ -38,8 +38,11 @@ export async function checkOtherCluster(host: ExtensionHost<Flags>): Promise<str
       return null;
     }
   };
-  const reasons = Promise.all(flags.join.map(check));
+  const checks = flags.join.map(check);
   // The former peers of a recovered member are often unreachable, and must not delay its startup.
   if (replica.hasRemovedMembers) return null;
-  return (await reasons).find((reason) => reason !== null) ?? null;
+  // This member responds at its own URL only after this function has returned.
+  const ownUrls = config.advertiseClientUrls.map(({ text }) => text);
+  const awaited = checks.filter((_, at) => !ownUrls.includes(flags.join[at]!.text));
+  return (await Promise.all(awaited)).find((reason) => reason !== null) ?? null;
 }
