@@ -15,7 +15,7 @@ import {
 } from "./state.ts";
 
 /** A dialog that is rendered once its state has been read. */
-interface WithState<Args, State> extends Omit<StateOptions<State>, "basis"> {
+interface WithState<Args, State> extends Omit<StateOptions<State>, "basis" | "initial"> {
   readonly id: DialogId;
   /** Shown until `render` has returned a dialog. */
   readonly title: string;
@@ -23,6 +23,8 @@ interface WithState<Args, State> extends Omit<StateOptions<State>, "basis"> {
   read(args: Args, signal: AbortSignal): Promise<State>;
   /** See `StateOptions`. */
   readonly basis?: ((state: State, args: Args) => unknown) | null;
+  /** See `StateOptions`. */
+  initial?(args: Args): State;
   /** Returns a `FormDialog` or `Dialog`, or a sentence that says why the change does not apply. */
   render(args: Args, state: State): VNode | string;
 }
@@ -76,6 +78,7 @@ function Current<Args, State>(props: { definition: WithState<Args, State>; args:
   const resource = useDialogState((signal) => definition.read(args, signal), [], {
     ...definition,
     basis: basis && ((state) => basis(state, args)),
+    initial: definition.initial?.(args),
   });
   const content = resource.data === undefined ? null : definition.render(args, resource.data);
   // The last form stays mounted behind an obstacle, so that it keeps its text and its last error.

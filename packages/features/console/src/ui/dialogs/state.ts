@@ -73,6 +73,8 @@ export interface StateOptions<State> {
    * constantly. Null skips that read, for a write that is itself conditional on the state.
    */
   readonly basis?: ((state: State) => unknown) | null | undefined;
+  /** State that the caller has just read. It is shown until the first read completes. */
+  readonly initial?: State | undefined;
   /** The delay between reads. Defaults to 2 seconds. */
   readonly refreshMs?: number | undefined;
   /** The timeout of one read. Defaults to 10 seconds. */
@@ -96,7 +98,7 @@ export function useDialogState<State>(
   // The effects of the dialog's own write must not change the dialog before the write returns.
   const shown = useRef(resource);
   if (!scope.isPending.value) shown.current = resource;
-  const { data, error } = shown.current;
+  const { data = options.initial, error } = shown.current;
   const isUnchanged = async (signal: AbortSignal) => {
     if (basis === null) return true;
     const current = await load(signal);

@@ -34,12 +34,17 @@ interface Edit {
   onMerge(merge: Merge): void;
 }
 
-/** Returns false if the stored entry no longer matches `expected`. */
+interface Conflict {
+  /** The stored entry, or null if the key has been deleted. */
+  readonly theirs: FullEntry | null;
+}
+
+/** Returns null once the edit is saved, or a conflict if the entry no longer matches `expected`. */
 async function compareAndSet(
   { base, value }: Edit,
   expected: FullEntry | null,
   signal?: AbortSignal,
-) {
+): Promise<Conflict | null> {
   const { key } = base;
   const stored = keepingLock(key, expected?.value, { value });
   const put = call<{ revision: number }>("PUT", "keys", {
@@ -52,7 +57,7 @@ async function compareAndSet(
   if (revision === undefined) {
     const theirs = await readKey(key, undefined, signal);
     // The values are equal if an earlier attempt timed out but was applied.
-    if (theirs === null || bareValue(theirs) !== value) return false;
+    if (theirs === null || bareValue(theirs) !== value) return { theirs };
     revision = theirs.revision;
   }
   noteWrite(revision);
@@ -65,19 +70,20 @@ async function compareAndSet(
   toast(
     `Saved at revision ${revision}${isFinished ? "" : ". Your later changes are not saved yet"}`,
   );
-  return true;
+  return null;
 }
 
 const keyHasChanged = () => new Error("Nothing was saved, because the key has changed.");
 
 /** Opens the conflict dialog if another client has changed the key. */
 export async function saveEdit(edit: Edit, signal?: AbortSignal): Promise<void> {
-  if (await compareAndSet(edit, edit.base, signal)) return;
+  const conflict = await compareAndSet(edit, edit.base, signal);
+  if (conflict === null) return;
   // The user may have typed more, or discarded the draft, during the save.
   const draft = drafts.peek().get(edit.base.key);
   const value = draft ? valueOfInput(draft.input) : null;
   if (value === null) throw keyHasChanged();
-  resolveConflict({ ...edit, value });
+  resolveConflict({ ...edit, ...conflict, value });
 }
 
 const followKey = {
@@ -124,10 +130,11 @@ function ReviewDialog({ review, current }: { review: Review; current: FullEntry 
   );
 }
 
-const resolveConflict = defineDialog<Edit, FullEntry | null>({
+const resolveConflict = defineDialog<Edit & Conflict, FullEntry | null>({
   id: "save-conflict",
   title: "This key changed while you were editing",
   ...followKey,
+  initial: ({ theirs }) => theirs,
   render: (edit, theirs) => <ConflictDialog edit={edit} theirs={theirs} />,
 }).open;
 
@@ -139,7 +146,7 @@ function ConflictDialog({ edit, theirs }: { edit: Edit; theirs: FullEntry | null
     [theirs?.revision],
   );
   const overwrite = async ({ signal }: Attempt) => {
-    if (!(await compareAndSet(edit, theirs, signal))) throw keyHasChanged();
+    if ((await compareAndSet(edit, theirs, signal)) !== null) throw keyHasChanged();
   };
   const discard = () => {
     setDraft(base.key, null);

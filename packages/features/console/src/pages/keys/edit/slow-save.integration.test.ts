@@ -33,4 +33,22 @@ describe("the value editor", { skip: skipWithoutBrowser }, () => {
     await page.getByRole("button", { name: "Edit" }).waitFor();
     assert.equal(await (await fixture.fetch("GET", "keys/note")).text(), "one two three four");
   });
+
+  test("shows a conflict without waiting for another read", async (t) => {
+    await fixture.put({ gone: "one" });
+    const page = await fixture.open(t, "keys?key=gone");
+    await page.getByRole("button", { name: "Edit" }).click();
+    await page.locator(".editable .cm-content").press("End");
+    await page.keyboard.type(" two");
+    await fixture.api("DELETE", "keys/gone");
+    await page.getByText("has been deleted since you started editing").waitFor();
+    // Only the read that follows the rejected write gets a response.
+    let reads = 0;
+    await page.route(
+      ({ pathname }) => pathname.endsWith("/api/v1/keys"),
+      (route) => (route.request().method() === "PUT" || ++reads === 1) && route.continue(),
+    );
+    await page.keyboard.press("Control+s");
+    await page.getByRole("button", { name: "Create it again" }).waitFor();
+  });
 });
