@@ -11,7 +11,7 @@ import { contentOf, readHistory } from "../keys/data/store.ts";
 import { undoOperation } from "../keys/edit/operation-dialog.tsx";
 import { restoreDeleted, undoRevision } from "../keys/edit/restore.tsx";
 import { titleOf } from "../keys/operations/describe.ts";
-import { moveOf } from "../keys/operations/journal.ts";
+import { moveOf, operationAt } from "../keys/operations/journal.ts";
 import { journal } from "../keys/operations/stored-journal.ts";
 import { ChangeBadge } from "../keys/value/change-badge.tsx";
 import { ChangeOrigin } from "../keys/value/change-time.tsx";
@@ -31,7 +31,7 @@ export function ChangeDetail(props: { change: Change; prefix: string; onClose():
   const prefix = ancestorsOf(key, delimiter()).at(-1);
   // A top-level key has no prefix but the whole store.
   const selection = prefix === undefined ? { key } : { prefix };
-  const operation = journal.read().find(({ transactions }) => transactions.includes(revision));
+  const operation = operationAt(journal, revision, key);
   // Restoring one side of a rename would leave its keys under neither name.
   const isMove = operation !== undefined && moveOf(operation) !== undefined;
   return (

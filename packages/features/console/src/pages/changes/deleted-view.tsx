@@ -14,7 +14,7 @@ import { type Column, Table } from "../../ui/table.tsx";
 import { type Deletion, listDeletions } from "../keys/data/deletions.ts";
 import { writtenRevision } from "../keys/data/store.ts";
 import { restoreDeleted } from "../keys/edit/restore.tsx";
-import { moveOf } from "../keys/operations/journal.ts";
+import { moveOf, operationAt } from "../keys/operations/journal.ts";
 import { journal } from "../keys/operations/stored-journal.ts";
 import { ChangeTime } from "../keys/value/change-time.tsx";
 import { PrefixField, ViewTabs } from "./controls.tsx";
@@ -31,12 +31,10 @@ export function DeletedView({ prefix }: { prefix: string }) {
     [pages, writtenRevision.value],
   );
   // The keys of a rename still exist, under their new names.
-  const moves = new Set(
-    journal
-      .read()
-      .filter(moveOf)
-      .flatMap(({ transactions }) => transactions),
-  );
+  const isMove = ({ revision, keys }: Deletion) => {
+    const operation = operationAt(journal, revision, keys[0] ?? "");
+    return operation !== undefined && moveOf(operation) !== undefined;
+  };
   return (
     <>
       <PageHeader
@@ -54,7 +52,7 @@ export function DeletedView({ prefix }: { prefix: string }) {
             <Table
               label="Deletions"
               isStacked
-              rows={deletions.filter(({ revision }) => !moves.has(revision))}
+              rows={deletions.filter((deletion) => !isMove(deletion))}
               rowKey={({ revision }) => revision}
               columns={columnsFor(
                 prefix,

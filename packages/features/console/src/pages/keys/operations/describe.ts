@@ -22,12 +22,13 @@ export function titleOf(intent: Intent): string {
   }
 }
 
+/** The count of an import omits unchanged keys, and that of a restore includes deleted keys. */
 const VERBS = {
   rename: "Renamed",
   copy: "Copied",
   delete: "Deleted",
-  import: "Imported",
-  restore: "Restored",
+  import: "Changed",
+  restore: "Changed",
   undelete: "Restored",
   undo: "Reverted",
 } as const;

@@ -114,6 +114,18 @@ function prefixesOf(intent: Intent): readonly string[] {
 export const find = (journal: Journal, id: string | undefined): Operation | undefined =>
   journal.read().find((one) => one.id === id);
 
+/**
+ * Returns the operation that wrote `key` at `revision`. The revision alone is not enough, because a
+ * cluster that has been restored or created again reuses revisions.
+ */
+export const operationAt = (journal: Journal, revision: number, key: string) =>
+  journal
+    .read()
+    .find(
+      ({ transactions, prefixes }) =>
+        transactions.includes(revision) && prefixes.some((prefix) => key.startsWith(prefix)),
+    );
+
 /** Returns the journal's record, which a lost response or another tab may have changed. */
 export const latest = (journal: Journal, operation: Operation): Operation =>
   find(journal, operation.id) ?? operation;

@@ -107,6 +107,24 @@ describe("operations on many keys", { skip: skipWithoutBrowser }, () => {
     assert.deepEqual([await stored("old/"), await stored("new/")], [numbered("old/", 200), {}]);
   });
 
+  test("a rename on an earlier cluster does not hide a deletion with the same revision", async (t) => {
+    await fixture.put({ "here/k": "1", precious: "1" });
+    const page = await fixture.open(t, "keys?prefix=here/");
+    await openRename(page, "there/");
+    // The journal records the revision that the deletion will get.
+    await intercept(page, 1, async (route) => {
+      const { revision } = await (await route.fetch()).json();
+      await route.fulfill({ json: { revision: revision + 1 } });
+    });
+    await submit(page, "Rename");
+    await fixture.api("DELETE", "keys/precious");
+    await page.goto(fixture.url("changes?tab=deleted&prefix=precious"));
+    await button(page, "Restore").waitFor();
+    await page.goto(fixture.url("changes?prefix=precious"));
+    await page.getByRole("treeitem").first().click();
+    await button(page, "Undo the deletion").waitFor();
+  });
+
   test("a rename survives a leader change, and reports a key that is created meanwhile", async (t) => {
     await fixture.put(numbered("from/", 130));
     const page = await fixture.open(t, "keys?prefix=from/");
@@ -145,7 +163,7 @@ describe("operations on many keys", { skip: skipWithoutBrowser }, () => {
     await press(page, "Import");
     await applied.promise;
     await page.goto(fixture.url("changes?tab=operations"));
-    await shows(page, "Imported 128 of 150 keys");
+    await shows(page, "Changed 128 of 150 keys");
     await button(page, "Continue").click();
     await chooseFile(page, "a.csv", `${text}5`);
     await shows(page, "This file has other keys or values");
@@ -155,7 +173,7 @@ describe("operations on many keys", { skip: skipWithoutBrowser }, () => {
     assert.equal((await stored("csv/"))["csv/k249"], "149,5");
     await page
       .getByRole("listitem")
-      .filter({ hasText: "Imported 150 keys" })
+      .filter({ hasText: "Changed 150 keys" })
       .getByRole("button", { name: "Undo" })
       .click();
     await submit(page, "Undo");
