@@ -39,6 +39,15 @@ const STEPS: readonly Step[] = [
     heading: "Before every upgrade",
   },
   {
+    seen: (member) => flags(member, /^config-file$/),
+    severity: "warning",
+    summary: "A configuration file may have ignored settings",
+    cause:
+      "Doctor cannot read the file. The new release does not start if it would ignore a protection or one of Kvorum's own settings.",
+    advice: "Search the member's log for warnings about ignored settings, and correct them.",
+    heading: "Before every upgrade",
+  },
+  {
     seen: (member) => flags(member, /^config-file$/) && flags(member, /^(?!config-file$)/),
     severity: "warning",
     summary: "Flags besides --config-file are ignored",

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import {
@@ -51,6 +52,24 @@ test("--upgrade reports the steps that apply to a member of 0.13.0", {
       "The catalog feature",
     ],
   });
+});
+
+test("--upgrade says that it cannot read a member's configuration file", {
+  skip: skipWithoutRelease(),
+}, async () => {
+  using directory = TemporaryDirectory.create({ name: "upgrade" });
+  await using member = await MemberProcess.prepare({ command: (await buildRelease()).server });
+  const file = join(directory.path, "etcd.yml");
+  const settings = {
+    "data-dir": member.dataDirectory,
+    "listen-client-urls": member.clientUrl,
+    "advertise-client-urls": member.clientUrl,
+    "listen-peer-urls": member.peerUrl,
+  };
+  writeFileSync(file, JSON.stringify(settings));
+  member.flags = [`--config-file=${file}`];
+  await member.start();
+  assert.equal((await check(member.clientUrl)).signs[0], "--config-file");
 });
 
 test("--upgrade does not check a member of this release", async () => {
