@@ -4,6 +4,7 @@ import { parseEnv } from "node:util";
 import * as fc from "fast-check";
 import { withAdvice } from "./format-error.ts";
 import { entriesOf, parseImport } from "./import-file.ts";
+import { parseSettings } from "./settings.ts";
 
 function read(text: string | Buffer, name: string, format?: string) {
   const entries = entriesOf(parseImport(Buffer.from(text), name, { format }), {})!;
@@ -156,4 +157,13 @@ test("a .env file is read as Node reads it, or rejected", async () => {
 test("an escape that .env parsers read differently is rejected, and not decoded another way", () => {
   for (const character of 'rt"\\$')
     assert.throws(() => read(`A="a\\${character}b"`, ".env"), /Line 1 .*single quotes/);
+});
+
+test("a value in backticks, which a shell would run, is imported with a warning", () => {
+  const { items, warnings } = parseSettings("A='`a`'\nB=`date`", "env");
+  assert.deepEqual(
+    items.map(({ value }) => value),
+    ["`a`", "date"],
+  );
+  assert.deepEqual(warnings, ["Backticks are quotes and will not be stored, as on line 2."]);
 });
