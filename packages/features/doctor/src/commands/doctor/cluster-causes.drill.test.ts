@@ -11,11 +11,13 @@ import { describe, type TestContext, test } from "node:test";
 import { promisify } from "node:util";
 import { startEtcd } from "@kvorum/test-server";
 import {
+  buildRelease,
   Cluster,
   type ClusterOptions,
   kvorumServer,
   referenceServer,
   repositoryRoot,
+  skipWithoutRelease,
   TemporaryDirectory,
 } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
@@ -23,6 +25,8 @@ import { connect, doctor, during, expectFinding, TIMEOUTS, times } from "../../t
 
 const kvorum = kvorumServer()!;
 const go = referenceServer();
+/** In later releases, a member whose keys differ from a quorum's exits. */
+const SERVES_DIVERGED = { version: "0.13.0", commit: "b4620df7" };
 
 async function start(t: TestContext, options: Partial<ClusterOptions> = {}) {
   const cluster = await Cluster.start({ programs: [kvorum, kvorum, kvorum], ...options });
@@ -132,7 +136,9 @@ describe("doctor on a cluster", { concurrency: 2 }, () => {
     assert.match(lost.evidence, /1 of 3 voters respond, and a quorum is 2/);
   });
 
-  test("members that were restored from different snapshots, and an unstarted voter", async (t) => {
+  test("members that were restored from different snapshots, and an unstarted voter", {
+    skip: skipWithoutRelease(SERVES_DIVERGED),
+  }, async (t) => {
     using directory = TemporaryDirectory.create({ name: "doctor" });
     const snapshots = await times(2, async (i) => {
       const server = await startEtcd();
@@ -149,7 +155,11 @@ describe("doctor on a cluster", { concurrency: 2 }, () => {
       );
       return path;
     });
-    const { cluster, url } = await start(t, { flags: ["--strict-reconfig-check=false"] });
+    const { server } = await buildRelease(SERVES_DIVERGED);
+    const { cluster, url } = await start(t, {
+      programs: [server, server, server],
+      flags: ["--strict-reconfig-check=false"],
+    });
     await Promise.all(cluster.members.map((member) => member.kill()));
     await times(3, async (i) => {
       const { name, dataDirectory, peerUrl, bootstrap } = cluster.members[i]!;
