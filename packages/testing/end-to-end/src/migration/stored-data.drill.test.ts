@@ -44,9 +44,12 @@ describe("stored data", { concurrency: 2 }, () => {
             await member.serving();
           };
           await restart([...source, `--backup-url=file://${path("archive")}`]);
-          assert.ok((await fetch(`${clientUrl}/v2/keys/k?value=v`, { method: "PUT" })).ok);
           await call(member, "KV/Put", { key });
-          await run("etcdctl", `--endpoints=${clientUrl}`, "snapshot", "save", path("saved"));
+          const save = (file: string) =>
+            run("etcdctl", `--endpoints=${clientUrl}`, "snapshot", "save", path(file));
+          await save("saved");
+          assert.ok((await fetch(`${clientUrl}/v2/keys/k?value=v`, { method: "PUT" })).ok);
+          await save("saved-v2");
 
           const version = `--target-version=${minor}`;
           const target = [
@@ -73,6 +76,8 @@ describe("stored data", { concurrency: 2 }, () => {
           await member.stop();
           await run("etcdutl", "snapshot", "restore", path("saved"), fromSnapshot, ...target);
           await run("etcdutl", "migrate", fromSnapshot, version);
+          const fromV2 = `--data-dir=${path("v")}`;
+          await run("etcdutl", "snapshot", "restore", path("saved-v2"), fromV2, version, ...target);
           const { stderr } = await run(
             "etcdutl",
             "hand-back",
@@ -83,7 +88,7 @@ describe("stored data", { concurrency: 2 }, () => {
           assert.match(stderr, /start it without --wal-dir/);
 
           member.command = goServer(minor)!;
-          for (const directory of [fromArchive, fromSnapshot, `--data-dir=${path("h")}`]) {
+          for (const directory of [fromArchive, fromSnapshot, fromV2, `--data-dir=${path("h")}`]) {
             await restart([directory]);
             assert.equal((await call<{ count: number }>(member, "KV/Range", { key })).count, 1);
           }
