@@ -55,4 +55,13 @@ export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
     finding: /^lost: chart .*env\[ETCD_AUDIT_MODE]\.value = "drop"/,
     reason: "the audit log dropped records by default",
   },
+  {
+    finding: /^test failed: the search route pages backward.*\[\s+\+ +406,\s+405,/s,
+    reason:
+      "this test's members share a data directory, so another one's marker causes a Gap record",
+  },
+  {
+    finding: /^test failed: grpc-js works over TLS.*Setting the TLS ServerName to an IP address/s,
+    reason: "Node.js 26 rejects the server name that grpc-js sends, before it reaches the member",
+  },
 ];
