@@ -26,6 +26,7 @@ function setUp(t: TestContext) {
     let outcome = "ignored";
     const keeper = new StoreKeeper({
       id: 1n,
+      clock: time,
       timers: time,
       logger: recordLog().log,
       failed: (error) => void (outcome = (error as Error).name),

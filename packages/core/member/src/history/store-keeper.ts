@@ -3,7 +3,7 @@
  * lost their data can form a quorum, and would otherwise overwrite the only good copy.
  */
 
-import type { Timers } from "@kvorum/base";
+import type { Clock, Timers } from "@kvorum/base";
 import { type KeptStore, keepStore, StorageError } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import type { Disk } from "../disk/disk.ts";
@@ -18,6 +18,7 @@ export interface StoreKeeperOptions {
     readonly backend: Pick<Disk["backend"], "flush">;
   };
   readonly monitor: Pick<HistoryMonitor, "comparePrefix" | "isConfirmed">;
+  readonly clock: Pick<Clock, "monotonicMs">;
   readonly timers: Timers;
   readonly logger: Logger;
   readonly failed: (error: unknown) => void;
@@ -34,19 +35,15 @@ export class StoreKeeper {
 
   /** Call when a snapshot starts to arrive, so that the comparison runs during the transfer. */
   arriving(senderId: bigint): GuardedInstall {
-    const { disk, monitor, timers, failed } = this.#options;
+    const { disk, monitor, clock, failed } = this.#options;
     const isAtRisk = this.#isOriginal && !monitor.isConfirmed && disk.store.revision > 1;
+    const deadlineMs = clock.monotonicMs() + STARTUP_WAIT_MS;
     const compared = new Promise<Relation>((resolve) => {
-      if (!isAtRisk) return resolve("same");
-      const timer = timers.after(STARTUP_WAIT_MS, () => resolve("unknown"));
-      monitor
-        .comparePrefix(senderId)
-        .then(resolve, failed)
-        .finally(() => timer.cancel())
-        .catch(failed);
+      if (isAtRisk) monitor.comparePrefix(senderId).then(resolve, failed);
+      else resolve("same");
     });
     return async (install) => {
-      const relation = await compared;
+      const relation = await this.#until(deadlineMs, compared);
       const differs = relation === "differs";
       const kept = relation === "same" ? null : await this.#keep(differs);
       if (kept !== null && "reason" in kept && differs) {
@@ -61,6 +58,17 @@ export class StoreKeeper {
       } else if (kept !== null && "path" in kept) disk.fileSystem.remove(kept.path);
       return isAccepted;
     };
+  }
+
+  /** Only a complete snapshot sets the timer, because a shutdown does not wait for an aborted one. */
+  async #until(deadlineMs: number, compared: Promise<Relation>): Promise<Relation> {
+    const { clock, timers } = this.#options;
+    const late = Promise.withResolvers<Relation>();
+    const waitMs = Math.max(0, deadlineMs - clock.monotonicMs());
+    const timer = timers.after(waitMs, () => late.resolve("unknown"));
+    const relation = await Promise.race([compared, late.promise]);
+    timer.cancel();
+    return relation;
   }
 
   async #keep(differs: boolean): Promise<KeptStore | null> {

@@ -58,6 +58,7 @@ for (const [name, seed, durationMs] of [
   ["without pre-vote, a member with one peer does not prevent an election", 2072482877, 3000],
   ["a leader that is short of CPU keeps committing writes", 1964340314, 3000],
   ["a compaction just before a stop survives the restart", 623829505, 3000],
+  ["a member that stops while a snapshot arrives leaves no timer", 291966034, 15_000],
 ] as const) {
   test(name, async () => {
     const options = { seeds: [seed], durationMs, twiceEvery: TWICE_EVERY };
