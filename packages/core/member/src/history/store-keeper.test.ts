@@ -17,7 +17,7 @@ function setUp(t: TestContext) {
   /** Starts a member with a store, and offers it a snapshot. */
   return async (
     content: string,
-    relation: Relation | "slow",
+    relation: Relation | "slow" | "late",
     { isConfirmed = false, isAccepted = true, freeBytes = 2 ** 40, revision = 5 } = {},
   ) => {
     rmSync(lmdbFile, { force: true });
@@ -32,7 +32,11 @@ function setUp(t: TestContext) {
       failed: (error) => void (outcome = (error as Error).name),
       monitor: {
         isConfirmed,
-        comparePrefix: async () => (relation === "slow" ? await new Promise(() => {}) : relation),
+        comparePrefix: () =>
+          new Promise((resolve) => {
+            if (relation === "late") time.after(3000, () => resolve("differs"));
+            else if (relation !== "slow") resolve(relation);
+          }),
       },
       disk: {
         directory: { path } as never,
@@ -41,7 +45,9 @@ function setUp(t: TestContext) {
         backend: { flush: (done) => done(null) },
       },
     });
-    const installed = keeper.arriving(2n)(() => isAccepted);
+    const guardedInstall = keeper.arriving(2n);
+    if (relation === "late") await time.advanceSettled(4000);
+    const installed = guardedInstall(() => isAccepted);
     await time.advanceSettled(2000);
     if (await installed) outcome = "installed";
     const kept = Object.entries(keptStorePaths(path)).filter(([, file]) => existsSync(file));
@@ -66,4 +72,8 @@ test("one store is kept, and one that differs is never destroyed", async (t) => 
   assert.equal(await offer("c", "differs"), "installed, diverged c");
   assert.equal(await offer("d", "unknown"), "installed, diverged c");
   assert.equal(await offer("e", "differs"), "DivergedHistory, diverged c");
+});
+
+test("a comparison that ends during a long transfer counts", async (t) => {
+  assert.equal(await setUp(t)("a", "late"), "installed, diverged a");
 });
