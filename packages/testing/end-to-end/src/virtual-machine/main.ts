@@ -81,7 +81,9 @@ test("every acknowledged write survives a power cut", async (t) => {
       ledger.filter((line) => !stored.includes(line)),
       [],
     );
-    assert.equal(await run("systemctl show -P NRestarts etcd"), "0");
+    // A second start fails the test, with the log lines that show its cause.
+    await run(`[ "$(systemctl show -P NRestarts etcd)" = 0 ] ||
+      { journalctl -b -u etcd -o short-monotonic --grep 'fatal|rror|xited|timed out|Start'; false; }`);
   }
   t.diagnostic(`${ledger.length} acknowledged writes`);
 });
