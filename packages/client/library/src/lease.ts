@@ -21,7 +21,7 @@ import {
   retryWrite,
   shareIdentity,
 } from "@kvorum/transport";
-import { grantLease } from "./grant-lease.ts";
+import { grantLease, revokeIfExists } from "./grant-lease.ts";
 import { RENEWAL_FRACTION, RENEWAL_RETRY_MS } from "./limits.ts";
 import type { CallOptions } from "./options.ts";
 import { pollingAbortController } from "./polling-abort-controller.ts";
@@ -129,17 +129,11 @@ export class Lease {
     await this.#cleanup.run(options, async (attempt) => {
       const isRetry = attempt !== options;
       if (isRetry && this.#ports.clock.monotonicMs() >= this.#expiresMs) return;
-      await retryWrite(this.#client, attempt, (call) => this.#revoke(call));
+      await retryWrite(this.#client, attempt, (call) =>
+        revokeIfExists(this.#client, this.id, call),
+      );
       this.#isRevoked = true;
     });
-  }
-
-  async #revoke(options: CallOptions): Promise<void> {
-    try {
-      await this.#client.unary(leases.revoke, { ID: this.id }, options);
-    } catch (error) {
-      if (!(error instanceof ClientError) || error.code !== "LeaseNotFound") throw error;
-    }
   }
 
   /** Returns the ID as a hexadecimal string, the TTL and the state, for `JSON.stringify()`. */
