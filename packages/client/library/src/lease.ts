@@ -18,10 +18,9 @@ import {
   ClientError,
   lease as leases,
   pause,
-  retryWrite,
   shareIdentity,
 } from "@kvorum/transport";
-import { grantLease, revokeIfExists } from "./grant-lease.ts";
+import { grantLease, revokeLease } from "./grant-lease.ts";
 import { RENEWAL_FRACTION, RENEWAL_RETRY_MS } from "./limits.ts";
 import type { CallOptions } from "./options.ts";
 import { pollingAbortController } from "./polling-abort-controller.ts";
@@ -129,9 +128,7 @@ export class Lease {
     await this.#cleanup.run(options, async (attempt) => {
       const isRetry = attempt !== options;
       if (isRetry && this.#ports.clock.monotonicMs() >= this.#expiresMs) return;
-      await retryWrite(this.#client, attempt, (call) =>
-        revokeIfExists(this.#client, this.id, call),
-      );
+      await revokeLease(this.#client, this.id, attempt);
       this.#isRevoked = true;
     });
   }

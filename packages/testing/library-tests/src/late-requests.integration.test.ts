@@ -2,19 +2,23 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Etcd, Mutex, Topic } from "@kvorum/library";
+import { Election, Etcd, Mutex, ServiceRegistry, Topic } from "@kvorum/library";
+import { etcdserverpb as pb } from "@kvorum/proto";
 import { startEtcd } from "@kvorum/test-server";
 import { CallFailure, type Channel, Client, grpcConnector } from "@kvorum/transport";
 
-/** Returns a client whose first call of each of `methods` fails, and is held until `deliver()`. */
-function delayingClient(endpoints: readonly string[], methods: readonly string[]) {
+/** Returns a client that fails the next write of each method given to `delay()`, and holds it until `deliver()`. */
+function delayingClient(endpoints: readonly string[]) {
   const connect = grpcConnector({ tls: null });
-  const pending = new Set(methods);
+  const pending = new Set<string>();
   const held: (() => Promise<unknown>)[] = [];
   const delayCalls = (channel: Channel) => {
     const unary = channel.unary.bind(channel);
     channel.unary = async (path, request, options) => {
-      if (!pending.delete(path.split("/").at(-1)!)) return await unary(path, request, options);
+      const method = path.split("/").at(-1)!;
+      const isRead =
+        method === "Txn" && !pb.decodeTxnRequest(request).success.some((op) => op.requestPut);
+      if (isRead || !pending.delete(method)) return await unary(path, request, options);
       held.push(() => unary(path, request, { ...options, signal: null }));
       throw new CallFailure({ status: 14, message: "connection reset", isSent: true });
     };
@@ -26,30 +30,102 @@ function delayingClient(endpoints: readonly string[], methods: readonly string[]
     callTimeoutMs: 60_000,
   });
   const deliver = async () => {
-    assert.equal(held.length, methods.length);
+    assert.ok(held.length > 0);
     for (const send of held) await Promise.allSettled([send()]);
   };
-  return { etcd: new Etcd(client), deliver };
+  const delay = (...methods: string[]) => {
+    for (const method of methods) pending.add(method);
+  };
+  return { etcd: new Etcd(client), delay, deliver };
 }
 
-for (const [name, use] of Object.entries({
-  "publish a message again": (etcd: Etcd) =>
-    new Topic(etcd, "topic", { receiptPrefix: "receipts/" }).publish("message"),
-  "acquire a released lock": async (etcd: Etcd) =>
-    await (await new Mutex(etcd, "lock").acquire({ ttlSeconds: 600 })).release(),
-})) {
-  test(`a late lease grant does not let a late transaction ${name}`, async (t) => {
+type Scenario = (etcd: Etcd, delay: (...methods: string[]) => void) => Promise<unknown>;
+const hold = { ttlSeconds: 600 };
+
+const scenarios: Record<string, Scenario> = {
+  "publish a message again": (etcd, delay) => {
+    delay("LeaseGrant", "Txn");
+    return new Topic(etcd, "topic", { receiptPrefix: "receipts/" }).publish("message");
+  },
+  "acquire a released lock": async (etcd, delay) => {
+    delay("LeaseGrant", "Txn");
+    await (await new Mutex(etcd, "lock").acquire(hold)).release();
+  },
+  "undo a later proclaim()": async (etcd, delay) => {
+    const election = new Election(etcd.namespace("app/"), "election");
+    const leadership = await election.campaign("first", hold);
+    delay("Txn");
+    await leadership.proclaim("second");
+    await leadership.proclaim("third");
+    assert.equal((await election.leader())?.value, "third");
+  },
+  "undo a later update of a registration": async (etcd, delay) => {
+    const registry = new ServiceRegistry(etcd);
+    delay("Txn", "Put");
+    const registration = await registry.register("api", { address: "a:1" }, hold);
+    delay("Txn", "Put");
+    await registration.update({ address: "a:2" });
+    await registration.update({ address: "a:3" });
+    assert.deepEqual(await registry.instances("api"), [{ address: "a:3" }]);
+  },
+  "undo a later heartbeat": async (etcd, delay) => {
+    const checker = { name: "m", prefix: "services/", datacenter: "dc1" };
+    await etcd.put("kvorum/catalog/checkers/1", JSON.stringify(checker));
+    const checks = [{ type: "ttl", id: "alive", ttlSeconds: 600 }] as const;
+    const registration = await new ServiceRegistry(etcd).register(
+      "api",
+      { address: "a:1" },
+      { ...hold, checks },
+    );
+    delay("Txn");
+    await registration.beat();
+    await registration.beat({ state: "critical" });
+  },
+};
+
+for (const [name, run] of Object.entries(scenarios)) {
+  test(`late requests do not ${name}`, async (t) => {
     await using server = await startEtcd();
     const observer = server.client({ timeoutMs: 60_000 });
-    const { etcd, deliver } = delayingClient(server.endpoints, ["LeaseGrant", "Txn"]);
+    const { etcd, delay, deliver } = delayingClient(server.endpoints);
     t.after(() => etcd.close());
-    await use(etcd);
+    await run(etcd, delay);
     const before = await observer.list({});
     await deliver();
-    const after = await observer.list({});
-    assert.deepEqual(
-      [after.revision, after.entries.map(({ key }) => key)],
-      [before.revision, before.entries.map(({ key }) => key)],
-    );
+    assert.equal((await observer.list({})).revision, before.revision);
   });
 }
+
+test("the last of overlapping proclaim() and update() calls wins", async () => {
+  await using server = await startEtcd();
+  const etcd = server.client({ timeoutMs: 60_000 });
+  const [election, registry] = [new Election(etcd, "election"), new ServiceRegistry(etcd)];
+  const leadership = await election.campaign("first", hold);
+  const registration = await registry.register("api", { address: "a:1" }, hold);
+  const addresses = Array.from({ length: 2000 }, (_, index) => `a:${index + 1}`);
+  await Promise.all(
+    addresses.flatMap((address) => [
+      leadership.proclaim(address),
+      registration.update({ address }),
+    ]),
+  );
+  assert.equal((await election.leader())?.value, "a:2000");
+  assert.deepEqual(await registry.instances("api"), [{ address: "a:2000" }]);
+});
+
+test("a user who may only write can register and update an instance", async () => {
+  await using server = await startEtcd({ flags: { "bcrypt-cost": 4 } });
+  const { auth } = server.client({ timeoutMs: 60_000 });
+  for (const user of ["root", "app"]) {
+    await auth.addUser(user, "pw");
+    await auth.addRole(user);
+    await auth.grantRole(user, user);
+  }
+  await auth.grantPermission("app", "write", { prefix: "services/" });
+  await auth.enable();
+  const registryOf = (user: string) =>
+    new ServiceRegistry(server.client({ user, password: "pw", timeoutMs: 60_000 }));
+  const registration = await registryOf("app").register("api", { address: "a:1" }, hold);
+  await registration.update({ address: "a:2" });
+  assert.deepEqual(await registryOf("root").instances("api"), [{ address: "a:2" }]);
+});

@@ -5,7 +5,7 @@ import { rejection, SmallEtcd } from "../testing/small-etcd.ts";
 import { ServiceRegistry } from "./service-registry.ts";
 
 const rejectPuts = (method: string): void => {
-  if (method === "Put") throw rejection("PermissionDenied");
+  if (method === "Put" || method === "Txn") throw rejection("PermissionDenied");
 };
 
 test("a failed registration leaks no lease", async () => {
