@@ -42,6 +42,13 @@ function delayingClient(endpoints: readonly string[]) {
 type Scenario = (etcd: Etcd, delay: (...methods: string[]) => void) => Promise<unknown>;
 const hold = { ttlSeconds: 600 };
 
+async function registerWithCheck(etcd: Etcd) {
+  const checker = { name: "m", prefix: "services/", datacenter: "dc1" };
+  await etcd.put("kvorum/catalog/checkers/1", JSON.stringify(checker));
+  const checks = [{ type: "ttl", id: "alive", ttlSeconds: 600 }] as const;
+  return await new ServiceRegistry(etcd).register("api", { address: "a:1" }, { ...hold, checks });
+}
+
 const scenarios: Record<string, Scenario> = {
   "publish a message again": (etcd, delay) => {
     delay("LeaseGrant", "Txn");
@@ -69,14 +76,7 @@ const scenarios: Record<string, Scenario> = {
     assert.deepEqual(await registry.instances("api"), [{ address: "a:3" }]);
   },
   "undo a later heartbeat": async (etcd, delay) => {
-    const checker = { name: "m", prefix: "services/", datacenter: "dc1" };
-    await etcd.put("kvorum/catalog/checkers/1", JSON.stringify(checker));
-    const checks = [{ type: "ttl", id: "alive", ttlSeconds: 600 }] as const;
-    const registration = await new ServiceRegistry(etcd).register(
-      "api",
-      { address: "a:1" },
-      { ...hold, checks },
-    );
+    const registration = await registerWithCheck(etcd);
     delay("Txn");
     await registration.beat();
     await registration.beat({ state: "critical" });
@@ -96,21 +96,54 @@ for (const [name, run] of Object.entries(scenarios)) {
   });
 }
 
-test("the last of overlapping proclaim() and update() calls wins", async () => {
+test("overlapping proclaim() and update() calls take one request each, and the last wins", async () => {
   await using server = await startEtcd();
-  const etcd = server.client({ timeoutMs: 60_000 });
+  let transactionsCount = 0;
+  const etcd = server.client({
+    timeoutMs: 60_000,
+    onCall: ({ method }) => void (transactionsCount += Number(/txn/i.test(method))),
+  });
   const [election, registry] = [new Election(etcd, "election"), new ServiceRegistry(etcd)];
   const leadership = await election.campaign("first", hold);
   const registration = await registry.register("api", { address: "a:1" }, hold);
-  const addresses = Array.from({ length: 2000 }, (_, index) => `a:${index + 1}`);
+  const addresses = Array.from({ length: 200 }, (_, index) => `a:${index + 1}`);
+  transactionsCount = 0;
   await Promise.all(
     addresses.flatMap((address) => [
       leadership.proclaim(address),
       registration.update({ address }),
     ]),
   );
-  assert.equal((await election.leader())?.value, "a:2000");
-  assert.deepEqual(await registry.instances("api"), [{ address: "a:2000" }]);
+  assert.equal(transactionsCount, 400);
+  assert.equal((await election.leader())?.value, "a:200");
+  assert.deepEqual(await registry.instances("api"), [{ address: "a:200" }]);
+});
+
+test("the last of overlapping proclaim() calls wins after other writers have changed the key", async () => {
+  await using server = await startEtcd();
+  const etcd = server.client({ timeoutMs: 60_000 });
+  const election = new Election(etcd, "election");
+  const leadership = await election.campaign("first", hold);
+  for (const writesCount of [1, 2, 5]) {
+    for (let write = 0; write < writesCount; write++)
+      await etcd.update(leadership.key, () => "other");
+    await Promise.all(["a", "b", "c"].map((value) => leadership.proclaim(value)));
+    assert.equal((await election.leader())?.value, "c");
+  }
+});
+
+test("the last of overlapping heartbeats wins", async () => {
+  await using server = await startEtcd();
+  const etcd = server.client({ timeoutMs: 60_000 });
+  const registration = await registerWithCheck(etcd);
+  await registration.beat({ state: "warning" });
+  const states = ["passing", "critical", "passing"] as const;
+  await Promise.all(states.map((state) => registration.beat({ state })));
+  const beats = (await etcd.getAll({})).filter(({ key }) => key.endsWith("/alive"));
+  assert.deepEqual(
+    beats.map(({ value }) => JSON.parse(value).state),
+    ["passing"],
+  );
 });
 
 test("a user who may only write can register and update an instance", async () => {

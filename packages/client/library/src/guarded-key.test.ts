@@ -1,0 +1,21 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CallFailure } from "@kvorum/transport";
+import { GuardedKey } from "./guarded-key.ts";
+import { SmallEtcd } from "./testing/small-etcd.ts";
+
+test("a guarded put is stored once if every second response is lost", async () => {
+  const etcd = new SmallEtcd();
+  const { store, client } = etcd.connect();
+  const lease = await store.lease(60);
+  let responsesCount = 0;
+  etcd.onResponse = () => {
+    if (responsesCount++ % 2 === 1) return;
+    throw new CallFailure({ status: 14, message: "connection reset", isSent: true });
+  };
+  assert.ok(await new GuardedKey(store, "key").put({ value: "a", lease: lease.id }, [], {}));
+  etcd.onResponse = () => {};
+  const entry = await store.entry("key");
+  assert.deepEqual([entry?.value, entry?.version], ["a", 1]);
+  client.close();
+});
