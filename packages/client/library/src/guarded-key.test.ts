@@ -19,3 +19,21 @@ test("a guarded put is stored once if every second response is lost", async () =
   assert.deepEqual([entry?.value, entry?.version], ["a", 1]);
   client.close();
 });
+
+test("a faster writer of the same key does not starve a guarded put", async () => {
+  const etcd = new SmallEtcd();
+  const { store, client } = etcd.connect();
+  const lease = await store.lease(60);
+  const retrying = store.retrying();
+  const transact = retrying.transact.bind(retrying);
+  let attemptsCount = 0;
+  retrying.transact = async (spec, options) => {
+    assert.ok(++attemptsCount <= 4);
+    for (let write = 0; write < 10; write++) await store.put("key", "other");
+    return await transact(spec, options);
+  };
+  store.retrying = () => retrying;
+  assert.ok(await new GuardedKey(store, "key").put({ value: "a", lease: lease.id }, [], {}));
+  assert.equal(await store.get("key"), "a");
+  client.close();
+});

@@ -66,6 +66,14 @@ const scenarios: Record<string, Scenario> = {
     await leadership.proclaim("third");
     assert.equal((await election.leader())?.value, "third");
   },
+  "undo a proclaim() that follows overlapping ones": async (etcd, delay) => {
+    const leadership = await new Election(etcd, "election").campaign("first", hold);
+    delay("Txn");
+    const signal = AbortSignal.abort();
+    const canceled = ["a", "b", "c"].map((value) => leadership.proclaim(value, { signal }));
+    await Promise.allSettled([...canceled, leadership.proclaim("d")]);
+    await leadership.proclaim("last");
+  },
   "undo a later update of a registration": async (etcd, delay) => {
     const registry = new ServiceRegistry(etcd);
     delay("Txn", "Put");
