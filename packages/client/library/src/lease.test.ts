@@ -91,3 +91,13 @@ test("released leases leak no listeners or signals on their client", async (t) =
   assert.equal(any.mock.callCount(), 0);
   assert.equal(getEventListeners(client.closing, "abort").length, before);
 });
+
+test("a lease is lost if a renewal reports a TTL of -1", async () => {
+  const etcd = new SmallEtcd();
+  const { store, client } = etcd.connect();
+  const lease = await store.lease(9);
+  etcd.leases.set(lease.id, -1);
+  await etcd.time.advanceSettled(3_000);
+  assert.equal(lease.signal.reason?.name, "LeaseLostError");
+  client.close();
+});

@@ -160,7 +160,7 @@ export class Lease {
         const sentMs = this.#ports.clock.monotonicMs();
         const ttl = await this.#renewOnce(signal);
         this.#renewalError = undefined;
-        if (ttl === 0) {
+        if (ttl <= 0) {
           this.#lose();
           return;
         }
@@ -182,6 +182,7 @@ export class Lease {
 
   /**
    * Makes one renewal attempt. Returns the new TTL in seconds, or 0 if the lease no longer exists.
+   * The gRPC proxy of Go etcd reports -1 instead.
    * If the client has several endpoints, the attempt is limited to a fraction of the time until the
    * lease expires.
    */
