@@ -37,3 +37,25 @@ test("a faster writer of the same key does not starve a guarded put", async () =
   assert.equal(await store.get("key"), "a");
   client.close();
 });
+
+test("a guarded put that conflicts waits 250 ms for a later one that hangs", async () => {
+  const etcd = new SmallEtcd();
+  const { store, client } = etcd.connect();
+  const lease = await store.lease(60);
+  await store.put("key", "other");
+  const retrying = store.retrying();
+  const transact = retrying.transact.bind(retrying);
+  let attemptsCount = 0;
+  retrying.transact = (spec, options) =>
+    ++attemptsCount === 2 ? new Promise<never>(() => {}) : transact(spec, options);
+  store.retrying = () => retrying;
+  const guarded = new GuardedKey(store, "key");
+  const first = guarded.put({ value: "a", lease: lease.id }, [], {});
+  void guarded.put({ value: "b", lease: lease.id }, [], {});
+  await etcd.time.advanceSettled(249);
+  assert.equal(await store.get("key"), "other");
+  await etcd.time.advanceSettled(1);
+  assert.equal(await store.get("key"), "a");
+  assert.ok(await first);
+  client.close();
+});

@@ -18,7 +18,8 @@ function delayingClient(endpoints: readonly string[]) {
       const method = path.split("/").at(-1)!;
       const isRead =
         method === "Txn" && !pb.decodeTxnRequest(request).success.some((op) => op.requestPut);
-      if (isRead || !pending.delete(method)) return await unary(path, request, options);
+      if (isRead || options.signal?.aborted || !pending.delete(method))
+        return await unary(path, request, options);
       held.push(() => unary(path, request, { ...options, signal: null }));
       throw new CallFailure({ status: 14, message: "connection reset", isSent: true });
     };
