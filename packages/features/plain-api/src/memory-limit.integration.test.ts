@@ -9,7 +9,8 @@ const KEYS = 12;
 
 test("under a memory limit, bursts succeed, and only stalled clients are evicted", async (t) => {
   t.mock.method(process, "constrainedMemory", () => 64 << 20);
-  const { api, url } = await startWithApi(t);
+  // Uploads wait 5 s for an eviction, which is too close to the default request timeout of 7 s.
+  const { api, url } = await startWithApi(t, { flags: ["--election-timeout=30000"] });
   for (let i = 0; i < KEYS; i++) await api.put(`k${i}`, VALUE);
 
   const stall = (line: string, rest: string): void => {
