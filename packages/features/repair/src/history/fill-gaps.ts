@@ -127,8 +127,12 @@ function remainingGaps(
     isAppliedExact && loss.lostCount !== null
       ? loss.lostCount - loss.foundCount - addedCount
       : null;
+  let { absent } = keys;
+  for (const { start, end } of reproductions)
+    absent = withoutRevisions(absent, start.revision, end.revision);
+  const isConsecutive = absent.every(({ after, before }) => before <= after + 1);
   // A record found outside the tree may be a compacted one, so it does not make up for a lost one.
-  if (missingCount === 0 && loss.foundCount === 0) return [];
+  if (missingCount === 0 && loss.foundCount === 0 && isConsecutive) return [];
   let { gaps } = keys;
   let to = 0;
   for (const { start, end } of reproductions) {

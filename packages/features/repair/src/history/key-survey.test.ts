@@ -43,6 +43,11 @@ test("another source fills compacted revisions only in the gaps of the tree", ()
   ]);
 });
 
+test("the number of lost records is unknown if revisions are missing outside the tree's gaps", () => {
+  assert.equal(keysOf([7, 14, 16], [[14, 16]]).loss.lostCount, null);
+  assert.equal(keysOf([7, 11, 13], [[11, 13]]).loss.lostCount, 1);
+});
+
 test("compacted revisions alone are not a gap", () => {
   assert.deepEqual(survey([3, 7, 11]), ["", 11]);
   assert.deepEqual(survey([3, 7]), ["", 10]);

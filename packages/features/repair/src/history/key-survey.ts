@@ -8,6 +8,8 @@ import { mainOf, type RevisionGap, type StoredRecord } from "./revisions.ts";
 export interface KeySurvey {
   readonly loss: BucketLoss;
   readonly gaps: readonly RevisionGap[];
+  /** Revisions strictly within these ranges have no record, although no compaction has removed them. */
+  readonly absent: readonly RevisionGap[];
   /** The highest readable revision, or the compacted revision if that is higher. */
   readonly lastRevision: number;
 }
@@ -44,14 +46,22 @@ export function* surveyKeys(
   };
   // A gap starts at a readable record, because a compaction keeps the last record of each key.
   let lastReadable = lastCompacted;
+  const absent: RevisionGap[] = [];
   for (const { first, last } of runs.sort((a, b) => a.first - b.first)) {
-    if (first > Math.max(lastReadable, compacted) + 1) addGap(lastReadable, first);
+    const after = Math.max(lastReadable, compacted);
+    if (first > after + 1) {
+      absent.push({ after, before: first });
+      addGap(lastReadable, first);
+    }
     lastReadable = Math.max(lastReadable, last);
   }
+  // The tree has counted the records of a stale page in place of the lost ones.
+  const lostCount = gaps.length > loss.gaps.length ? null : loss.lostCount;
   // A complete store also ends before its compacted revision if a final tombstone was removed.
   if (lastReadable < compacted && gaps.length > 0) addGap(lastReadable, Infinity);
   const lastRevision = Math.max(lastReadable, compacted);
-  return { loss, gaps: gaps.sort((a, b) => a.after - b.after), lastRevision };
+  gaps.sort((a, b) => a.after - b.after);
+  return { loss: { ...loss, lostCount }, gaps, absent, lastRevision };
 }
 
 /** Returns the gaps that corrupt pages have left in the store's tree. */

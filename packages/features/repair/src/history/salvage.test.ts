@@ -246,3 +246,11 @@ test("a guess after the last readable revision is named", () => {
   const result = run(FAILED_CREATION, { lost: [3, 4], logFrom: 5, mayGuess: true });
   assert.deepEqual([result.added, result.uncertainKeys], [["owner v1"], ['"owner"']]);
 });
+
+test("a revision that is absent stays lost, even if the number of records is complete", () => {
+  const requests = ["a", "b", "c", "d", "e", "f"].map((key) => put(key));
+  // A stale page has one record, which the tree counts in place of revision 3.
+  const merged = (keys: KeySurvey) => ({ ...keys, loss: { ...keys.loss, lostCount: 1 } });
+  const result = run(requests, { lost: [3, 6], logFrom: 4, merged });
+  assert.deepEqual([result.added, result.gaps], [["e v1"], [{ after: 2, before: 4 }]]);
+});
