@@ -43,7 +43,7 @@ export function* fillGaps(
   const changes = yield* readChanges(task.records, lowest);
   const isGuarded = task.isAuthEnabled || loadBucket(task.records, "alarm").records.length > 0;
   const mayBeRejected = (index: number) => isGuarded || index <= lastAccess;
-  const maxRevision = isAppliedExact && reachesStore ? maxRevisionOf(keys) : Infinity;
+  const maxRevision = isAppliedExact && reachesStore ? maxRevisionOf(task) : Infinity;
   const end = maxRevision === keys.lastRevision ? maxRevision : undefined;
   // If the store ends at revision 9 and three of the writes cannot fail, the window has created at
   // least revisions 7 to 9, so the floor is 6.
@@ -81,10 +81,14 @@ export function* fillGaps(
   return { positions, reproductions, gaps: remainingGaps(task, window, reproductions) };
 }
 
+/** A stale page from before a compaction can have surplus records, which are counted in place of lost ones. */
+const isCountReliable = ({ compacted }: SalvageTask): boolean => compacted === 0;
+
 /** Returns an upper bound on the store's revision. Each lost record is at most one more revision. */
-function maxRevisionOf({ gaps, lastRevision, loss }: KeySurvey): number {
-  const isEndLost = gaps.some(({ before }) => before === Infinity);
-  return lastRevision + (isEndLost ? (loss.lostCount ?? Infinity) : 0);
+function maxRevisionOf(task: SalvageTask): number {
+  const { gaps, lastRevision, loss } = task.keys;
+  if (!gaps.some(({ before }) => before === Infinity)) return lastRevision;
+  return isCountReliable(task) ? lastRevision + (loss.lostCount ?? Infinity) : Infinity;
 }
 
 /**
@@ -117,22 +121,20 @@ function nextStart(keys: KeySurvey, positions: readonly Position[], revision: nu
 }
 
 function remainingGaps(
-  { keys, applied, isAppliedExact }: SalvageTask,
+  task: SalvageTask,
   { lastStored }: Window,
   reproductions: readonly Reproduction[],
 ): readonly RevisionGap[] {
+  const { keys, applied, isAppliedExact } = task;
   const { lastRevision, loss } = keys;
   const addedCount = reproductions.reduce((sum, { added }) => sum + added.length, 0);
   const missingCount =
     isAppliedExact && loss.lostCount !== null
       ? loss.lostCount - loss.foundCount - addedCount
       : null;
-  let { absent } = keys;
-  for (const { start, end } of reproductions)
-    absent = withoutRevisions(absent, start.revision, end.revision);
-  const isConsecutive = absent.every(({ after, before }) => before <= after + 1);
   // A record found outside the tree may be a compacted one, so it does not make up for a lost one.
-  if (missingCount === 0 && loss.foundCount === 0 && isConsecutive) return [];
+  const isCountComplete = missingCount === 0 && loss.foundCount === 0;
+  if (isCountComplete && isCountReliable(task)) return [];
   let { gaps } = keys;
   let to = 0;
   for (const { start, end } of reproductions) {
@@ -141,12 +143,14 @@ function remainingGaps(
     to = isLast ? Infinity : end.revision;
     gaps = withoutRevisions(gaps, start.revision, to);
   }
+  if (isCountComplete) return gaps;
   // Unless a replay has reached the store's last entry, the newest records may be missing too.
   const isEndUnproved = to < Infinity && (loss.lostCount !== 0 || !isAppliedExact);
   if (isEndUnproved && gaps.at(-1)?.before !== Infinity)
     return [...gaps, { after: Math.max(to, lastRevision), before: Infinity }];
-  // If every gap is closed but records are still missing, they can be anywhere.
-  return gaps.length === 0 && (missingCount ?? 0) > 0 ? [{ after: 0, before: Infinity }] : gaps;
+  // If every gap is closed but records are still missing or surplus, they can be anywhere.
+  const isMiscounted = missingCount !== null && (missingCount > 0 || loss.foundCount === 0);
+  return gaps.length === 0 && isMiscounted ? [{ after: 0, before: Infinity }] : gaps;
 }
 
 function* readChanges(records: StoreRecords, fromRevision: number) {

@@ -8,8 +8,6 @@ import { mainOf, type RevisionGap, type StoredRecord } from "./revisions.ts";
 export interface KeySurvey {
   readonly loss: BucketLoss;
   readonly gaps: readonly RevisionGap[];
-  /** Revisions strictly within these ranges have no record, although no compaction has removed them. */
-  readonly absent: readonly RevisionGap[];
   /** The highest readable revision, or the compacted revision if that is higher. */
   readonly lastRevision: number;
 }
@@ -46,13 +44,8 @@ export function* surveyKeys(
   };
   // A gap starts at a readable record, because a compaction keeps the last record of each key.
   let lastReadable = lastCompacted;
-  const absent: RevisionGap[] = [];
   for (const { first, last } of runs.sort((a, b) => a.first - b.first)) {
-    const after = Math.max(lastReadable, compacted);
-    if (first > after + 1) {
-      absent.push({ after, before: first });
-      addGap(lastReadable, first);
-    }
+    if (first > Math.max(lastReadable, compacted) + 1) addGap(lastReadable, first);
     lastReadable = Math.max(lastReadable, last);
   }
   // The tree has counted the records of a stale page in place of the lost ones.
@@ -61,7 +54,7 @@ export function* surveyKeys(
   if (lastReadable < compacted && gaps.length > 0) addGap(lastReadable, Infinity);
   const lastRevision = Math.max(lastReadable, compacted);
   gaps.sort((a, b) => a.after - b.after);
-  return { loss: { ...loss, lostCount }, gaps, absent, lastRevision };
+  return { loss: { ...loss, lostCount }, gaps, lastRevision };
 }
 
 /** Returns the gaps that corrupt pages have left in the store's tree. */

@@ -51,6 +51,7 @@ function run(
     applied = requests.length,
     maxOperations = Infinity,
     mayGuess = false,
+    compacted = 0,
     merged = (keys: KeySurvey) => keys,
   },
 ) {
@@ -92,7 +93,7 @@ function run(
   wal.close();
   const task = {
     records,
-    compacted: 0,
+    compacted,
     maxOperations,
     mayGuess,
     isAuthEnabled: false,
@@ -102,7 +103,7 @@ function run(
   const result = runToEnd(
     salvage({
       ...task,
-      keys: merged(runToEnd(surveyKeys(records, 0, 1))),
+      keys: merged(runToEnd(surveyKeys(records, compacted, 1))),
       log: runToEnd(LogSurvey.read(at)),
     }),
   );
@@ -247,10 +248,34 @@ test("a guess after the last readable revision is named", () => {
   assert.deepEqual([result.added, result.uncertainKeys], [["owner v1"], ['"owner"']]);
 });
 
-test("a revision that is absent stays lost, even if the number of records is complete", () => {
-  const requests = ["a", "b", "c", "d", "e", "f"].map((key) => put(key));
-  // A stale page has one record, which the tree counts in place of revision 3.
-  const merged = (keys: KeySurvey) => ({ ...keys, loss: { ...keys.loss, lostCount: 1 } });
-  const result = run(requests, { lost: [3, 6], logFrom: 4, merged });
-  assert.deepEqual([result.added, result.gaps], [["e v1"], [{ after: 2, before: 4 }]]);
+/** Simulates a stale page with one surplus record. */
+const undercounted = (keys: KeySurvey) => ({
+  ...keys,
+  loss: { ...keys.loss, lostCount: keys.loss.lostCount! - 1 },
+});
+
+test("the count does not close a gap in a compacted store", () => {
+  const requests = [..."abcdef"].map((key) => put(key));
+  const options = { compacted: 4, logFrom: 4, merged: undercounted };
+  for (const lost of [[3], [3, 6]])
+    assert.deepEqual(run(requests, { ...options, lost }).gaps, [{ after: 2, before: 4 }]);
+});
+
+test("surplus records are reported, even if every gap is closed", () => {
+  const requests = [..."abcdef"].map((key) => put(key));
+  const { added, gaps } = run(requests, { compacted: 2, lost: [6], merged: undercounted });
+  assert.deepEqual([added, gaps], [["e v1"], [{ after: 0, before: Infinity }]]);
+});
+
+test("the count does not place equal writes at the lost end of a compacted store", () => {
+  const options = { compacted: 2, lost: [9], logFrom: 3, merged: undercounted };
+  const { gaps, proved } = run(Array(8).fill(put("a")), options);
+  assert.equal(gaps.at(-1)?.before, Infinity);
+  assert.ok(proved.index === null || proved.revision === proved.index + 1);
+});
+
+test("a compacted store is complete if its gaps are reproduced and the count matches", () => {
+  const requests = [..."abcdef"].map((key) => put(key));
+  const { added, gaps } = run(requests, { compacted: 2, lost: [5] });
+  assert.deepEqual([added, gaps], [["d v1"], []]);
 });

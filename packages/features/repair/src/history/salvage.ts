@@ -107,7 +107,7 @@ function* guessGaps(
   const added = reproductions.flatMap((done) => done.added);
   const lastRevision = Math.max(task.keys.lastRevision, reproductions.at(-1)?.end.revision ?? 0);
   const loss = { ...task.keys.loss, lostCount: null };
-  const keys = { ...task.keys, loss, gaps, lastRevision };
+  const keys = { loss, gaps, lastRevision };
   const rest = { ...task, records: withRevisions(task.records, added), keys };
   return (yield* fillGaps(rest, window, gaps)).reproductions;
 }

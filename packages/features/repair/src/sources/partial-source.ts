@@ -201,7 +201,6 @@ async function merge(
     records: withRevisions(withoutRecords(records, deleted), added),
     keys: {
       gaps: left,
-      absent: withoutRevisions(keys.absent, from, source.revision),
       loss: added.length === 0 ? loss : { ...loss, lostCount },
       lastRevision: Math.max(keys.lastRevision, source.revision),
     },
