@@ -43,8 +43,10 @@ export function* fillGaps(
   const changes = yield* readChanges(task.records, lowest);
   const isGuarded = task.isAuthEnabled || loadBucket(task.records, "alarm").records.length > 0;
   const mayBeRejected = (index: number) => isGuarded || index <= lastAccess;
-  const maxRevision = isAppliedExact && reachesStore ? maxRevisionOf(task) : Infinity;
-  const end = maxRevision === keys.lastRevision ? maxRevision : undefined;
+  const maxRevision = isAppliedExact && reachesStore ? maxRevisionOf(keys) : Infinity;
+  const isEndKnown =
+    maxRevision === keys.lastRevision && (!isEndLost(keys) || isCountReliable(task));
+  const end = isEndKnown ? maxRevision : undefined;
   // If the store ends at revision 9 and three of the writes cannot fail, the window has created at
   // least revisions 7 to 9, so the floor is 6.
   const certainWrites = [...writes].filter(
@@ -84,11 +86,11 @@ export function* fillGaps(
 /** A stale page from before a compaction can have surplus records, which are counted in place of lost ones. */
 const isCountReliable = ({ compacted }: SalvageTask): boolean => compacted === 0;
 
+const isEndLost = ({ gaps }: KeySurvey): boolean => gaps.some(({ before }) => before === Infinity);
+
 /** Returns an upper bound on the store's revision. Each lost record is at most one more revision. */
-function maxRevisionOf(task: SalvageTask): number {
-  const { gaps, lastRevision, loss } = task.keys;
-  if (!gaps.some(({ before }) => before === Infinity)) return lastRevision;
-  return isCountReliable(task) ? lastRevision + (loss.lostCount ?? Infinity) : Infinity;
+function maxRevisionOf(keys: KeySurvey): number {
+  return keys.lastRevision + (isEndLost(keys) ? (keys.loss.lostCount ?? Infinity) : 0);
 }
 
 /**

@@ -279,3 +279,9 @@ test("a compacted store is complete if its gaps are reproduced and the count mat
   const { added, gaps } = run(requests, { compacted: 2, lost: [5] });
   assert.deepEqual([added, gaps], [["d v1"], []]);
 });
+
+test("the lost end of a compacted store is reproduced from the log", () => {
+  const requests = [..."abcdef"].map((key) => put(key));
+  const { added, gaps } = run(requests, { compacted: 2, lost: [7] });
+  assert.deepEqual([added, gaps], [["f v1"], []]);
+});
