@@ -13,8 +13,9 @@ test("a plan names every loss, and discards no intact source", async (t) => {
   // A stale first page lacks records before the compacted revision.
   // A stale directory of buckets leads to old keys, and to a reused page with the newest applied index.
   // A stale first page lacks later revisions, but has as many records as the current one.
+  // A stale page has a key whose deletion the backup has compacted.
   if (process.env["KVORUM_SEEDS"] === undefined)
-    seeds.push(1471258677, 707863988, 2090242429, 220927171, 2133951515);
+    seeds.push(1471258677, 707863988, 2090242429, 220927171, 2133951515, 310542357);
   const failures: string[] = [];
   let losslessCount = 0;
   for (const seed of seeds) {

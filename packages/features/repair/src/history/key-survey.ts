@@ -78,7 +78,7 @@ export function fillableGaps({ gaps, loss }: KeySurvey, compacted: number): Revi
 }
 
 /** Identifies a record by its revision, whether or not it is a tombstone. */
-export const revisionName = ({ key }: StoredRecord): string =>
+export const revisionName = ({ key }: Pick<StoredRecord, "key">): string =>
   bytesToLatin1(key, 0, TOMBSTONE_KEY_BYTES - 1);
 
 /** Adds revision records that the store lacks. */

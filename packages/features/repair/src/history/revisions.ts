@@ -37,7 +37,7 @@ export interface RevisionGap {
   readonly before: number;
 }
 
-export const mainOf = ({ key }: StoredRecord): number => readUint64(key, 0);
+export const mainOf = ({ key }: Pick<StoredRecord, "key">): number => readUint64(key, 0);
 
 export function changeOf({ key, value }: StoredRecord): Change {
   const pair = mvccpb.decodeKeyValue(value);

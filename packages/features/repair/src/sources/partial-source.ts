@@ -42,6 +42,7 @@ import { AUTH_ENABLED, decideAuth, readAuth } from "./partial-auth.ts";
 import { mendV2Store } from "./partial-v2.ts";
 import { preview } from "./preview.ts";
 import type { Source } from "./source.ts";
+import { SurplusRecords } from "./surplus-records.ts";
 import { writeStore } from "./write-store.ts";
 
 const CONSENT =
@@ -168,8 +169,10 @@ async function merge(
   const { gaps, loss } = keys;
   const fillable = fillableGaps(keys, compacted);
   const missing = new Map<string, StoredRecord>();
+  const surplus = new SurplusRecords(records.read("key"), compacted);
   const source = await preview(session, intact, log, (record) => {
     const main = mainOf(record);
+    surplus.compare(record);
     if (
       main > keys.lastRevision ||
       fillable.some(({ after, before }) => after <= main && main <= before)
@@ -189,6 +192,10 @@ async function merge(
       source.compacted <= compacted
     )
       deleted.add(name);
+  }
+  // A stale page can have such records too.
+  for (const key of source.compacted <= compacted ? surplus.keys : []) {
+    if (mainOf({ key }) <= source.compacted) deleted.add(revisionName({ key }));
   }
   const added = [...missing.values()];
   // Below the compacted revision, the source can have records whose deletion the store has dropped.
