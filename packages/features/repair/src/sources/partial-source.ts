@@ -194,9 +194,7 @@ async function merge(
       deleted.add(name);
   }
   // A stale page can have such records too.
-  for (const key of source.compacted <= compacted ? surplus.keys : []) {
-    if (mainOf({ key }) <= source.compacted) deleted.add(revisionName({ key }));
-  }
+  for (const key of surplus.droppable(gaps, source.compacted)) deleted.add(revisionName({ key }));
   const added = [...missing.values()];
   // Below the compacted revision, the source can have records whose deletion the store has dropped.
   const from = Math.max(compacted, source.compacted);
