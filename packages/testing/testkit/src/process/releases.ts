@@ -15,7 +15,7 @@ export interface Release {
   readonly commit: string;
 }
 
-export const LAST_RELEASE: Release = { version: "0.13.0", commit: "b4620df7" };
+export const LAST_RELEASE: Release = { version: "0.14.0", commit: "b5955dab" };
 
 export interface BuiltRelease {
   /** The checkout, with its dependencies and bundles. It is shared, so do not modify it. */
