@@ -11,6 +11,7 @@ const SEED = 11_4;
 /** Returns everything a client can read, at a sample of the uncompacted revisions. */
 function contents(h: StoreHarness): string[] {
   const lines = [`revision ${h.store.revision} compacted ${h.store.compactRevision}`];
+  lines.push(`digest ${h.store.digest(h.store.revision)}`);
   const from = Math.max(1, h.store.compactRevision);
   const step = Math.max(1, Math.floor((h.store.revision - from) / 6));
   for (let revision = from; revision <= h.store.revision; revision += step) {

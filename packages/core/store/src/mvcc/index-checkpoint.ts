@@ -5,7 +5,7 @@
  *
  * The header is stored under `index`. All integers are big-endian:
  *
- *   0: "KVIX"   4: format version (u32) = 1   8: revision (u64)   16: keys (u64)   24: pages (u32)
+ *   0: "KVIX"   4: format version (u32) = 2   8: revision (u64)   16: keys (u64)   24: pages (u32)
  *   28: slot (u32), 0 or 1   32: CRC-32C of bytes 0..31 (u32)
  *
  * Pages are stored under `index/<slot>` + page number (u32). A page holds keys in order, each as an
@@ -15,12 +15,13 @@
  *   length   length of the suffix, followed by the suffix
  *   flags    1: has older revisions   2: has a lease   4: sub revision is not 0   8: continued
  *   [older   count, then for each, oldest first: main, sub * 2 + tombstone]
- *   main, [sub], version (0: tombstone), [main - create_revision, if version > 0], [lease]
+ *   main, [sub], version (0: tombstone)
+ *   [main - create_revision, and the CRC-32C of the record (u32), if version > 0], [lease]
  *
- * The page ends with the CRC-32C of its contents (u32). A continued key has too many older
- * revisions for one step. They follow in dedicated pages, newest first, each holding the key again,
- * flags, the count, and the revisions as above. Releases that do not support this flag reject such
- * a page and rebuild the index.
+ * The page ends with the CRC-32C of its contents (u32). Its seed is the format version, because an
+ * interrupted checkpoint of another release can leave its pages under this header. A continued key
+ * has too many older revisions for one step. They follow in dedicated pages, newest first, each
+ * holding the key again, flags, the count, and the revisions as above.
  *
  * Writing is incremental and the store keeps changing between steps, so a key's entry reflects the
  * time its page was written. This is safe because loading replays the records from the header's
@@ -47,14 +48,14 @@ import { decodeUint64, encodeUint64 } from "./revision-key.ts";
 
 const HEADER_KEY = utf8ToBytes("index");
 const MAGIC = 0x4b564958;
-const FORMAT_VERSION = 1;
+const FORMAT_VERSION = 2;
 const HEADER_BYTES = 36;
 const HAS_HISTORY = 1;
 const HAS_LEASE = 2;
 const HAS_SUB = 4;
 const IS_CONTINUED = 8;
 /** Maximum size of an entry, excluding its key and older revisions. */
-const ENTRY_OVERHEAD_BYTES = 64;
+const ENTRY_OVERHEAD_BYTES = 68;
 /** Number of keys prefetched from memory before they are written. */
 const KEYS_AHEAD = 64;
 /** Keys per step, which takes up to a millisecond. A page can hold many more. */
@@ -240,7 +241,10 @@ class PageWriter {
     position = writeCounter(bytes, position, main);
     if (sub > 0) position = writeCounter(bytes, position, sub);
     position = writeCounter(bytes, position, version);
-    if (version > 0) position = writeCounter(bytes, position, main - index.createRevision(id));
+    if (version > 0) {
+      position = writeCounter(bytes, position, main - index.createRevision(id));
+      position = writeUint32(bytes, position, index.checksum(id));
+    }
     if (hasLease) position = writePair(bytes, position, index.leaseLow(id), index.leaseHigh(id));
     this.#position = position;
   }
@@ -276,7 +280,7 @@ class PageWriter {
     const page = new Uint8Array(this.#position + 4);
     const content = this.#bytes.subarray(0, this.#position);
     page.set(content);
-    writeUint32(page, this.#position, crc32c(content));
+    writeUint32(page, this.#position, crc32c(content, FORMAT_VERSION));
     this.#position = 0;
     this.#previousBytes = 0;
     return page;
@@ -335,7 +339,8 @@ class PageReader {
   read(page: Uint8Array, crc32c: Crc32c): boolean {
     this.#end = page.length - 4;
     if (this.#end < 0) return false;
-    if (crc32c(page.subarray(0, this.#end)) !== readUint32(page, this.#end)) return false;
+    const checksum = crc32c(page.subarray(0, this.#end), FORMAT_VERSION);
+    if (checksum !== readUint32(page, this.#end)) return false;
     this.#reader.reset(page, 0, this.#end);
     try {
       return this.#readKeys(page);
@@ -367,12 +372,12 @@ class PageReader {
       this.#keyLength = shared + restEnd - restStart;
       this.#reserveKey(this.#keyLength);
       copyBytes(this.#key, shared, page, restStart, restEnd);
-      this.#addKey(this.#keyLength);
+      this.#addKey(page, this.#keyLength);
     }
     return true;
   }
 
-  #addKey(keyLength: number): void {
+  #addKey(page: Uint8Array, keyLength: number): void {
     const index = this.#index;
     const id = index.append(this.#key, 0, keyLength);
     this.keysCount++;
@@ -388,7 +393,13 @@ class PageReader {
     const main = this.#reader.int64();
     const sub = (flags & HAS_SUB) === 0 ? 0 : this.#reader.int64();
     const version = this.#reader.int64();
-    const createRevision = version === 0 ? 0 : main - this.#reader.int64();
+    let createRevision = 0;
+    let checksum = 0;
+    if (version > 0) {
+      createRevision = main - this.#reader.int64();
+      checksum = readUint32(page, this.#reader.position) | 0;
+      this.#reader.position += 4;
+    }
     let low = 0;
     let high = 0;
     if ((flags & HAS_LEASE) !== 0) {
@@ -396,7 +407,7 @@ class PageReader {
       low = this.#reader.low | 0;
       high = this.#reader.high | 0;
     }
-    index.set(id, main, sub, createRevision, version, low, high);
+    index.set(id, main, sub, createRevision, version, low, high, checksum);
     if ((flags & IS_CONTINUED) !== 0) {
       this.#openId = id;
       this.#oldest = 0;

@@ -8,6 +8,9 @@
  *   int32   24: sub   28: newest superseded revision (HistorySlab)   32: address (KeyArena)
  *           36: leaf (KeyOrder)   40, 44: lease, low and high half
  *
+ * A separate column holds the CRC-32C of each live key's record, so that a write can update the digest
+ * without reading the record that it replaces.
+ *
  * Point lookups use a hash table and range lookups use KeyOrder. A million keys take a few thousand
  * heap objects. Keys are passed as `bytes[start, end)`, and the caller's buffer is only read.
  *
@@ -42,6 +45,7 @@ const NO_ADDRESS = 0xffff_ffff;
 class Chunk {
   readonly numbers: Float64Array;
   readonly words: Int32Array;
+  readonly checksums = new Int32Array(CHUNK_KEYS);
 
   constructor() {
     const memory = new ArrayBuffer(CHUNK_KEYS * ROW_WORDS * 4);
@@ -72,6 +76,7 @@ export class KeyIndex implements KeyMover, KeyFacts {
   #freeRow = 0;
   #keysCount = 0;
   #liveCount = 0;
+  #digest = 0;
   /** Whether keys have been appended but not yet added to the hash table. */
   #isLoading = false;
   /** Revision that the last successful `findAt` found. */
@@ -101,6 +106,11 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return this.#liveCount;
   }
 
+  /** The sum of the checksums of all live keys' records, as a signed 32-bit integer. */
+  get digest(): number {
+    return this.#digest;
+  }
+
   /** All key numbers are below this count. Some of those numbers may be unused. */
   get rowsCount(): number {
     return this.#used;
@@ -114,7 +124,7 @@ export class KeyIndex implements KeyMover, KeyFacts {
   /** Bytes of packed memory, excluding the hash table and KeyOrder. */
   get allocatedBytes(): number {
     return (
-      this.#chunks.length * CHUNK_KEYS * ROW_WORDS * 4 +
+      this.#chunks.length * CHUNK_KEYS * (ROW_WORDS + 1) * 4 +
       this.#arena.allocatedBytes +
       this.#history.allocatedBytes
     );
@@ -213,6 +223,11 @@ export class KeyIndex implements KeyMover, KeyFacts {
   /** Whether the number belongs to a key that is deleted or has superseded revisions. */
   hasPast(id: number): boolean {
     return this.addressOf(id) !== NO_ADDRESS && (this.historyOf(id) !== 0 || !this.isLive(id));
+  }
+
+  /** Returns the CRC-32C of the key's record, or 0 if the key does not currently exist. */
+  checksum(id: number): number {
+    return this.#chunks[id >>> CHUNK_BITS]!.checksums[id & CHUNK_MASK]!;
   }
 
   modSub(id: number): number {
@@ -433,6 +448,7 @@ export class KeyIndex implements KeyMover, KeyFacts {
   /**
    * Makes (main, sub) the key's newest revision and moves the previous one to its history. Version
    * 0 denotes a tombstone. A key's revisions must be set in ascending order.
+   * @param checksum - the CRC-32C of a put's record. Omit it for a tombstone.
    */
   set(
     id: number,
@@ -442,8 +458,11 @@ export class KeyIndex implements KeyMover, KeyFacts {
     version: number,
     leaseLow: number,
     leaseHigh: number,
+    checksum = 0,
   ): void {
     const chunk = this.#chunks[id >>> CHUNK_BITS]!;
+    this.#digest = (this.#digest + checksum - chunk.checksums[id & CHUNK_MASK]!) | 0;
+    chunk.checksums[id & CHUNK_MASK] = checksum;
     const numbers = chunk.numbers;
     const words = chunk.words;
     const firstNumber = (id & CHUNK_MASK) * ROW_NUMBERS;

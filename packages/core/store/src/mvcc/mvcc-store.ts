@@ -17,7 +17,7 @@
  * docs/spec/api.md 3.4-3.6; docs/spec/apply.md 5.1 and 5.2.
  */
 
-import { assert, CorruptionError, latin1ToBytes } from "@kvorum/base";
+import { assert, CorruptionError, type Crc32c, latin1ToBytes } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { Backend } from "../backend-port.ts";
 import type {
@@ -35,6 +35,7 @@ import { HistoryRecord } from "./history-record.ts";
 import { visitKeyChanges } from "./key-changes.ts";
 import { KeyIndex } from "./key-index.ts";
 import { RECORD_COST_BYTES } from "./limits.ts";
+import { RecentDigests } from "./recent-digests.ts";
 import { RecordFields, RecordReader, writeRecord, writeTombstoneRecord } from "./record.ts";
 import { ResponseWriter } from "./response-writer.ts";
 import { encodeRevisionKey } from "./revision-key.ts";
@@ -114,6 +115,8 @@ export class MvccStore implements HistoryReader {
   readonly backend: Backend;
   readonly leases: LeaseAttachments;
   readonly slab: ByteSlab = new ByteSlab();
+  readonly digests: RecentDigests = new RecentDigests();
+  readonly #crc32c: Crc32c;
   readonly #gaps = new HistoryGaps(this);
   /**
    * Shared writer for response bodies. The code that builds a response has exclusive use of the
@@ -159,11 +162,13 @@ export class MvccStore implements HistoryReader {
     backend: Backend;
     leases: LeaseAttachments;
     hashSeed: number;
+    crc32c: Crc32c;
     counters: MvccCounters;
     readSizes?: Partial<ReadSizes>;
   }) {
     this.readSizes = { ...DEFAULT_READ_SIZES, ...options.readSizes };
     this.backend = options.backend;
+    this.#crc32c = options.crc32c;
     this.counters = options.counters;
     this.leases = options.leases;
     this.index = new KeyIndex(options.hashSeed);
@@ -235,6 +240,7 @@ export class MvccStore implements HistoryReader {
     if (this.counters.operationsTotal > this.#operationsBefore + 1) this.counters.txnsTotal++;
     if (this.#sub > 0) {
       this.#revision = this.#writeRevision;
+      this.digests.add(this.#revision, this.index.digest);
       const events = this.#events;
       events.revision = this.#writeRevision;
       this.#writeRevision = 0;
@@ -374,6 +380,7 @@ export class MvccStore implements HistoryReader {
       record.version,
       record.leaseLow,
       record.leaseHigh,
+      this.#crc32c(bytes) | 0,
     );
     this.backend.putRevision(main, sub, false, bytes);
     this.uncheckpointedBytes += RECORD_COST_BYTES + bytes.length;

@@ -80,7 +80,7 @@ export function* loadKeyIndex(
   let start: Uint8Array | null =
     loaded === null ? EMPTY_BYTES : encodeRevisionKey(checkpointRevision + 1, 0);
   while (start !== null && totals.count <= maxCount) {
-    start = scanRecords(source, target, { start, sliceBytes, totals });
+    start = scanRecords(source, target, { start, sliceBytes, totals, crc32c: options.crc32c });
     yield;
   }
   // A corrupt branch page can hide records, or lead a slice back to earlier ones.
@@ -104,6 +104,7 @@ export function restoreMvcc(mvcc: MvccStore, stored: StoredIndex): void {
   mvcc.uncheckpointedBytes = stored.uncheckpointedBytes;
   const compacted = Math.max(stored.finishedRevision, stored.scheduledRevision);
   mvcc.setRevisions({ current: stored.revision, compacted });
+  mvcc.digests.reset(stored.revision, stored.index.digest);
   attachLeases(mvcc);
 }
 
@@ -125,9 +126,10 @@ function scanRecords(
     start: Uint8Array;
     sliceBytes: number;
     totals: { lastMain: number; count: number; bytes: number };
+    crc32c: Crc32c;
   },
 ): Uint8Array | null {
-  const { start, totals } = slice;
+  const { start, totals, crc32c } = slice;
   const endBytes = totals.bytes + slice.sliceBytes;
   const record = new RecordReader();
   let next: Uint8Array | null = null;
@@ -161,6 +163,7 @@ function scanRecords(
         record.version,
         record.leaseLow,
         record.leaseHigh,
+        crc32c(value) | 0,
       );
     }
     return true;
