@@ -51,6 +51,12 @@ export function peerServices(
       ...(await member.maintenance.pacedHash(revision, signal)),
       revision: store.revision,
     }),
+    digest: (requested) =>
+      Promise.try(() => {
+        const { revision } = store;
+        const hashRevision = requested || revision;
+        return { hash: store.digest(hashRevision), hashRevision, compactRevision: 0, revision };
+      }),
     promote: async (id, token) => {
       await checkPromotion(token);
       return await member.promote(id, () => Promise.resolve(token));

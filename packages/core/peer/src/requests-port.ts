@@ -103,6 +103,11 @@ export interface PeerRequests {
   /** Rejects with RequestError Compacted, FutureRev or ClusterIDMismatch. */
   hashKv(urls: readonly string[], revision: number, options: HashLimits): Promise<PeerHash>;
   /**
+   * Returns the member's digest at `revision`, or at its current revision if 0. Rejects like `hashKv`,
+   * and with status 404 if the member has no digests.
+   */
+  digest(urls: readonly string[], revision: number, options: RequestLimits): Promise<PeerHash>;
+  /**
    * Returns the new TTL in seconds. Rejects with RequestError LeaseNotFound, which is permanent, or
    * with NotPrimaryLessor or TimeoutWaitAppliedIndex, which are retryable.
    */
@@ -205,6 +210,8 @@ export interface PeerServices {
   hashKv(revision: number, signal?: AbortSignal): Promise<PeerHash>;
   /** Like `hashKv`, for a request with `isPaced`. */
   pacedHashKv(revision: number, signal?: AbortSignal): Promise<PeerHash>;
+  /** See `PeerRequests.digest`. The result's `compactRevision` is 0. */
+  digest(revision: number): Promise<PeerHash>;
   renewLease(id: bigint): Promise<number>;
   renewLeases(batch: RenewalBatch): Promise<readonly number[]>;
   timeToLive(request: { readonly id: bigint; readonly keys: boolean }): Promise<PeerLease>;

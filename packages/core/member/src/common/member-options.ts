@@ -74,7 +74,7 @@ export interface MemberSettings {
    * rejected because of overload.
    */
   readonly priorityRequests?: boolean;
-  /** Feature gate InitialCorruptCheck: a startup waits longer for the comparison of histories. */
+  /** Feature gate InitialCorruptCheck: a startup also compares the hashes, and waits longer for them. */
   readonly initialCorruptCheck?: boolean;
   /** False disables the comparison of histories; for the simulator. */
   readonly comparesHistories?: boolean;

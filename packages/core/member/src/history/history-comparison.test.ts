@@ -13,24 +13,36 @@ const hashOf = (fields: Partial<PeerHash> = {}): PeerHash => ({
   ...fields,
 });
 
+const notFound = () => Promise.reject(new PeerRequestError("status 404", 404));
+
 /** Each peer returns or throws its response to every request for a hash. */
 function setUp(responses: readonly (PeerHash | Error)[], goCount = 0) {
-  const comparison = new HistoryComparison({
-    store: { revision: REVISION, compactRevision: 0, backend: { sizeInUseBytes: 0 } },
-    requests: {
-      isDowngradeEnabled: async () => false,
-      async hashKv([at], _revision, options) {
-        assert.equal(options.isPaced, true);
-        const response = responses[Number(at)]!;
-        if (response instanceof Error) throw response;
-        return response;
+  const comparison = new HistoryComparison(
+    {
+      store: {
+        revision: REVISION,
+        compactRevision: 0,
+        backend: { sizeInUseBytes: 0 },
+        digest: () => 0,
       },
+      requests: {
+        isDowngradeEnabled: async () => false,
+        digest: notFound,
+        status: notFound,
+        async hashKv([at], _revision, options) {
+          assert.equal(options.isPaced, true);
+          const response = responses[Number(at)]!;
+          if (response instanceof Error) throw response;
+          return response;
+        },
+      },
+      requestTimeoutMs: 1000,
+      isGo: (id) => id < goCount,
+      hash: async () => hashOf(),
+      catchUp: async () => {},
     },
-    requestTimeoutMs: 1000,
-    isGo: (id) => id < goCount,
-    hash: async () => hashOf(),
-    catchUp: async () => {},
-  });
+    false,
+  );
   const peers = responses.map((_, at) => ({
     id: BigInt(at),
     peerUrls: [`${at}`],
@@ -66,6 +78,7 @@ test("peers disagree only if all of them have responded, and each counts once", 
     [[down, down], 0, null],
   ] as const) {
     const { comparison, peers } = setUp(responses, goCount);
+    await Promise.all(peers.map((peer) => comparison.compare(peer)));
     assert.equal(await comparison.agree(peers, 2), agree);
   }
 });

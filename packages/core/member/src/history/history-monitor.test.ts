@@ -18,6 +18,11 @@ class Replica {
   isGo = false;
   isLearner = false;
   canCatchUp = true;
+  hasDigests = true;
+  /** The revision at which the member was started. It has no earlier digests. */
+  loadedRevision = 1;
+  catchUpMs = 0;
+  hashMs = 0;
   /** Makes the hash differ, like a defect of Go etcd. */
   salt = "";
   onHash = (): void => {};
@@ -39,6 +44,12 @@ class Replica {
     return false;
   }
 
+  digest(revision: number): number {
+    if (revision > this.revision) throw new RequestError("FutureRev");
+    if (revision < this.loadedRevision) throw new RequestError("Compacted");
+    return crc32c(utf8ToBytes(this.history.slice(0, revision - 1)));
+  }
+
   async hash(requested: number) {
     this.onHash();
     const { revision, compactRevision } = this;
@@ -52,7 +63,16 @@ class Replica {
 
 type Spec = string | Replica;
 
-function setUp(specs: Spec[], { corruptCheckMs = 0, isMarked = false, isLeader = false } = {}) {
+function setUp(
+  specs: Spec[],
+  {
+    corruptCheckMs = 0,
+    isMarked = false,
+    isLeader = false,
+    hasDigests = true,
+    hashesAtStartup = false,
+  } = {},
+) {
   const replicas = specs.map((spec) => (typeof spec === "string" ? new Replica(spec) : spec));
   const local = replicas[0]!;
   const requests = new FakePeerRequests();
@@ -61,9 +81,27 @@ function setUp(specs: Spec[], { corruptCheckMs = 0, isMarked = false, isLeader =
       if (replica.state === "down") return Promise.reject(new PeerRequestError("refused"));
       return replica.state === "frozen" ? new Promise(() => {}) : call();
     };
+    const slowly = async <Result>(delayMs: number, call: () => Promise<Result>) => {
+      if (delayMs > 0) await new Promise<void>((resolve) => time.after(delayMs, resolve));
+      return await respond(call);
+    };
+    const notFound = new PeerRequestError("status 404", 404);
     requests.responses.set(`http://${id}`, {
-      isDowngradeEnabled: () => respond(() => replica.catchUp()),
-      hashKv: (revision) => respond(() => replica.hash(revision)),
+      isDowngradeEnabled: () => slowly(replica.catchUpMs, () => replica.catchUp()),
+      hashKv: (revision) => slowly(replica.hashMs, () => replica.hash(revision)),
+      digest: (requested) =>
+        respond(async () => {
+          if (!hasDigests || !replica.hasDigests || replica.isGo) throw notFound;
+          replica.onHash();
+          const { revision } = replica;
+          const hashRevision = requested || revision;
+          return { hash: replica.digest(hashRevision), hashRevision, revision, compactRevision: 0 };
+        }),
+      status: () =>
+        respond(async () => {
+          if (replica.isGo) throw notFound;
+          return { revision: replica.revision };
+        }),
     });
   }
   const time = new FakeTime();
@@ -83,6 +121,7 @@ function setUp(specs: Spec[], { corruptCheckMs = 0, isMarked = false, isLeader =
     requests,
     requestTimeoutMs: 7000,
     startupWaitMs: STARTUP_WAIT_MS,
+    hashesAtStartup,
     corruptCheckMs,
     mark,
     members: () =>
@@ -149,17 +188,116 @@ const CASES: [string, string, () => Spec[]][] = [
   ["two against two", "serving, CORRUPT 0", () => ["ab", "ab", "xy", "xy"]],
   ["a learner of voters that differ", "waiting", () => [learner("ab"), "xy", "z"]],
   ["one peer that differs and one that is down", "waiting", () => ["ab", "xy", down()]],
-  ["peers that differ, but cannot be compared with each other", "waiting", () => ["abcdef", compacted("xyz", 2), compacted("xyz", 3)]],
 ];
 
 for (const [title, expected, specs] of CASES) {
   test(`${title}: ${expected}`, async () => {
-    const { start, after, mark } = setUp(specs());
-    assert.equal(await start(), expected);
-    assert.equal(await after(60_000), expected);
-    assert.equal(mark.exists, expected === EXITS);
+    for (const hasDigests of [true, false]) {
+      const { start, after, mark } = setUp(specs(), { hasDigests });
+      assert.equal(await start(), expected, `digests: ${hasDigests}`);
+      assert.equal(await after(60_000), expected);
+      assert.equal(mark.exists, expected === EXITS);
+    }
   });
 }
+
+const hashesOf = ({ requested }: FakePeerRequests) =>
+  requested.filter((line) => line.startsWith("hashKv"));
+const slow = (history: string, fields = {}) => new Replica(history, { hashMs: 30_000, ...fields });
+
+test("only digests can compare peers with different compact revisions", async () => {
+  const specs = () => ["abcdef", compacted("xyz", 2), compacted("xyz", 3)];
+  assert.equal(await setUp(specs()).start(), EXITS);
+  assert.equal(await setUp(specs(), { hasDigests: false }).start(), "waiting");
+});
+
+test("digests decide a startup without a hash", async () => {
+  const restarted = (history: string) => slow(history, { loadedRevision: history.length + 1 });
+  for (const [specs, expected] of [
+    [["ab", slow("ab"), slow("ab")], "serving"],
+    [[lagging("a", "bc"), restarted("abc"), restarted("abc")], "serving"],
+    [["ab", slow("ax"), slow("ax")], EXITS],
+    [["ab", slow("abc"), slow("abc")], EXITS],
+    [["ab", restarted("abc"), restarted("abc")], EXITS],
+    [[lagging("a", "y"), slow("ax"), slow("ax")], EXITS],
+  ] as const) {
+    const { start, requests } = setUp([...specs]);
+    assert.equal(await start(), expected);
+    assert.deepEqual(hashesOf(requests), []);
+  }
+});
+
+test("a member whose revision differs does not serve while peers without digests hash", async () => {
+  for (const history of ["a", "abc"]) {
+    const { start, after } = setUp([history, slow("ab"), slow("ab")], { hasDigests: false });
+    await start();
+    assert.equal(await after(2 * STARTUP_WAIT_MS), "waiting");
+    assert.equal(await after(60_000), EXITS);
+  }
+  const { start, after } = setUp(["ab", slow("ab"), slow("ab")], { hasDigests: false });
+  await start();
+  assert.equal(await after(STARTUP_WAIT_MS), "serving");
+});
+
+test("a member that cannot catch up does not take a higher revision for a difference", async () => {
+  const { start, after } = setUp([lagging("a", "b", { canCatchUp: false }), "ab", "ab"]);
+  assert.equal(await start(), "serving");
+  assert.equal(await after(60_000), "serving");
+});
+
+test("a startup waits for a peer that is catching up, unless another peer needs a hash", async () => {
+  const late = (unapplied: string) => lagging("a", unapplied, { catchUpMs: 5000 });
+  for (const [specs, early, final] of [
+    [["ab", late("x"), late("x")], "waiting", "waiting"],
+    [["ab", late("b"), down()], "waiting", "serving"],
+    [["ab", late("b"), slow("ab", { hasDigests: false })], "serving", "serving"],
+    [["ab", late("b"), go("ab", { hashMs: 30_000 })], "serving", "serving"],
+  ] as const) {
+    const { start, after } = setUp([...specs]);
+    await start();
+    assert.equal(await after(4900), early);
+    assert.equal(await after(100), final);
+  }
+});
+
+test("the hourly hash finds what the digests miss, however often peers connect", async () => {
+  const specs = () => [new Replica("ab", { salt: "x" }), "ab", "ab"];
+  const { start, after, monitor, requests } = setUp(specs());
+  await start();
+  for (let minute = 1; minute < 60; minute++) {
+    monitor.peerConnected();
+    assert.equal(await after(60_000), "serving");
+  }
+  assert.deepEqual(hashesOf(requests), []);
+  assert.equal(await after(60_000), `served, ${EXITS}`);
+  assert.equal(await setUp(specs(), { hashesAtStartup: true }).start(), EXITS);
+  await assert.rejects(setUp(specs(), { isMarked: true }).monitor.checkBeforeJoining());
+});
+
+test("an inconclusive hash is retried, and equal digests do not outvote it", async () => {
+  const salted = (salt: string) => new Replica("ab", { salt });
+  const { start, after, replicas, requests } = setUp([salted("x"), salted("y"), down("ab")]);
+  await start();
+  assert.equal(await after(COMPARISON_INTERVAL_MS), "serving");
+  replicas[2]!.state = "up";
+  assert.equal(await after(1000), "serving, CORRUPT 0");
+  requests.requested.length = 0;
+  await after(COMPARISON_INTERVAL_MS - 1000);
+  assert.deepEqual(hashesOf(requests), []);
+});
+
+test("the sender of a snapshot is compared by its digest, or by its hash if it has restarted", async () => {
+  for (const [sender, relation, hashesCount] of [
+    [new Replica("abc"), "same", 0],
+    [new Replica("axc"), "differs", 0],
+    [new Replica("abc", { loadedRevision: 4 }), "same", 1],
+    [new Replica("a"), "differs", 2],
+  ] as const) {
+    const { monitor, requests } = setUp(["ab", sender]);
+    assert.equal(await monitor.comparePrefix(1n), relation);
+    assert.equal(hashesOf(requests).length, hashesCount);
+  }
+});
 
 test("a peer that restarts between the two requests is not taken for an empty one", async () => {
   const restarting = () => {
@@ -167,9 +305,20 @@ test("a peer that restarts between the two requests is not taken for an empty on
     replica.onHash = () => Object.assign(replica, { history: "", unapplied: "ab", onHash() {} });
     return replica;
   };
-  const { start, monitor } = setUp(["ab", restarting(), restarting()]);
-  assert.equal(await start(), "serving");
-  assert.ok(monitor.isConfirmed);
+  for (const hasDigests of [true, false]) {
+    const { start, monitor } = setUp(["ab", restarting(), restarting()], { hasDigests });
+    assert.equal(await start(), "serving");
+    assert.ok(monitor.isConfirmed);
+  }
+  const afterCatchUp = () => {
+    const replica = lagging("a", "b");
+    replica.onHash = () => {
+      if (replica.history === "ab")
+        Object.assign(replica, { history: "", unapplied: "ab", onHash() {} });
+    };
+    return replica;
+  };
+  assert.equal(await setUp(["ab", afterCatchUp(), afterCatchUp()]).start(), "serving");
 });
 
 test("a startup waits for a frozen peer only if no quorum agrees, and only briefly", async () => {
@@ -211,7 +360,7 @@ test("an inconclusive comparison is retried with a backoff", async () => {
   const { start, after, requests } = setUp(["ab", down(), down()]);
   await start();
   await after(1_030_000);
-  assert.equal(requests.requested.filter((line) => line === "downgrade http://1").length, 11);
+  assert.equal(requests.requested.filter((line) => line === "digest http://1").length, 11);
 });
 
 test("a marked member joins Raft only if a quorum has its writes, and serves only if it agrees", async () => {

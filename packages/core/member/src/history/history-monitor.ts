@@ -14,8 +14,13 @@ import {
   type Relation,
 } from "./history-comparison.ts";
 
-/** How long a startup waits for a comparison, which then continues in the background. */
+/**
+ * How long a startup waits for a hash or for an unresponsive peer. The comparison then continues in
+ * the background.
+ */
 export const STARTUP_WAIT_MS = 1500;
+/** After that wait, how often a startup checks whether the comparison of digests has finished. */
+const STARTUP_POLL_MS = 100;
 export const COMPARISON_INTERVAL_MS = 3_600_000;
 const FIRST_RETRY_MS = 1000;
 /** An unscheduled comparison waits for this multiple of the previous one's duration. */
@@ -46,6 +51,8 @@ export interface HistoryMonitorOptions extends ComparisonOptions {
   /** The durable record that this member has stopped because of a difference. */
   readonly mark: { readonly exists: boolean; write(): void; remove(): void };
   readonly startupWaitMs: number;
+  /** Whether the comparison at startup includes the hashes, as the periodic one does. */
+  readonly hashesAtStartup: boolean;
   /** If not 0, the leader compares at this interval, and raises CORRUPT for a peer that differs. */
   readonly corruptCheckMs: number;
   /** An ID of 0 stands for the whole cluster. */
@@ -65,9 +72,12 @@ export class HistoryMonitor {
   #timer: TimerHandle | null = null;
   #dueMs = Number.POSITIVE_INFINITY;
   #idleUntilMs = 0;
-  #lastStartMs = 0;
+  /** Whether comparisons include the hashes, until one of them is conclusive. */
+  #needsHash = false;
+  #lastHashMs = 0;
+  #periodicDueMs = 0;
   #retriesCount = 0;
-  #isRunning = false;
+  #running: HistoryComparison | null = null;
   #hasPeerConnected = false;
 
   constructor(options: HistoryMonitorOptions) {
@@ -87,7 +97,7 @@ export class HistoryMonitor {
   async checkBeforeJoining(): Promise<void> {
     const { id, mark } = this.#options;
     if (!mark.exists) return;
-    const comparison = new HistoryComparison(this.#options);
+    const comparison = new HistoryComparison(this.#options, true);
     const { voters, localVotes, quorum } = this.#configuration();
     const relations = await Promise.all(voters.map((peer) => comparison.comparePrefix(peer)));
     if (localVotes + relations.filter((relation) => relation === "same").length < quorum) {
@@ -103,23 +113,25 @@ export class HistoryMonitor {
   async comparePrefix(id: bigint): Promise<Relation> {
     const peer = this.#options.members().find((member) => member.id === id);
     if (peer === undefined || !this.#mayQuery(peer)) return "unknown";
-    return await new HistoryComparison(this.#options).comparePrefix(peer);
+    return await new HistoryComparison(this.#options, false).comparePrefix(peer);
   }
 
   /** Call once the member has published itself. Calls `admit` when it may serve clients. */
   start(admit: () => void): void {
-    const { clock, timers, startupWaitMs } = this.#options;
+    const { clock, startupWaitMs, hashesAtStartup } = this.#options;
     if (this.#isStopped) return;
     this.#admit = admit;
-    this.#lastStartMs = clock.monotonicMs();
-    this.#startupTimer = timers.after(startupWaitMs, () => this.#admitUnlessDisputed());
+    this.#needsHash = hashesAtStartup;
+    this.#lastHashMs = clock.monotonicMs();
+    this.#periodicDueMs = this.#lastHashMs + this.#intervalMs;
+    this.#admitAfter(startupWaitMs);
     this.#run();
   }
 
   /** A peer that connects may have restarted with other data, or may complete a quorum. */
   peerConnected(): void {
     this.#retriesCount = 0;
-    if (this.#isRunning) this.#hasPeerConnected = true;
+    if (this.#running !== null) this.#hasPeerConnected = true;
     else if (this.#timer !== null) this.#retrySoon();
   }
 
@@ -129,21 +141,40 @@ export class HistoryMonitor {
     this.#timer?.cancel();
   }
 
+  get #intervalMs(): number {
+    return this.#options.corruptCheckMs || COMPARISON_INTERVAL_MS;
+  }
+
+  #admitAfter(delayMs: number): void {
+    this.#startupTimer = this.#options.timers.after(delayMs, () => {
+      const { voters } = this.#configuration();
+      if (this.#running?.awaitsOnlyDigests(voters) === true) this.#admitAfter(STARTUP_POLL_MS);
+      else this.#admitUnlessDisputed();
+    });
+  }
+
   #run(): void {
-    const { clock, failed } = this.#options;
+    const { clock, failed, mark } = this.#options;
     const startMs = clock.monotonicMs();
-    this.#lastStartMs = startMs;
-    this.#isRunning = true;
+    const needsHash = this.#needsHash;
+    if (needsHash) this.#lastHashMs = startMs;
+    // The difference that stopped a marked member may show only in the hash.
+    this.#running = new HistoryComparison(this.#options, needsHash || mark.exists);
     this.#hasPeerConnected = false;
     this.#dueMs = Number.POSITIVE_INFINITY;
-    this.#compare()
+    this.#compare(this.#running)
       .then((isConclusive) => {
         const nowMs = clock.monotonicMs();
-        this.#isRunning = false;
+        this.#running = null;
         this.#idleUntilMs = this.#admit === null ? nowMs + IDLE_FACTOR * (nowMs - startMs) : 0;
         this.#admitUnlessDisputed();
-        if (isConclusive) this.#retriesCount = 0;
-        this.#schedule(this.#options.corruptCheckMs || COMPARISON_INTERVAL_MS, true);
+        if (isConclusive) {
+          this.#retriesCount = 0;
+          this.#needsHash = false;
+        }
+        // A peer that keeps reconnecting must not postpone the periodic hash.
+        if (needsHash) this.#periodicDueMs = nowMs + this.#intervalMs;
+        this.#schedule(Math.max(0, this.#periodicDueMs - nowMs), true);
         if (!isConclusive || this.#hasPeerConnected) this.#retrySoon();
       })
       .catch(failed);
@@ -165,18 +196,21 @@ export class HistoryMonitor {
     this.#dueMs = dueMs;
     this.#timer = timers.after(delayMs, () => {
       // Only the leader compares at the interval of --corrupt-check-time.
-      const isOverdue = clock.monotonicMs() - this.#lastStartMs >= COMPARISON_INTERVAL_MS;
+      const isOverdue = clock.monotonicMs() - this.#lastHashMs >= COMPARISON_INTERVAL_MS;
       const isSkipped = isPeriodic && corruptCheckMs > 0 && this.#isConfirmed && !isLeader();
-      if (isSkipped && !isOverdue) this.#schedule(delayMs, true);
-      else this.#run();
+      if (isSkipped && !isOverdue) {
+        this.#schedule(corruptCheckMs, true);
+        return;
+      }
+      this.#needsHash ||= isPeriodic;
+      this.#run();
     });
   }
 
   /** Runs one comparison. Resolves with false if it must be retried. */
-  async #compare(): Promise<boolean> {
+  async #compare(comparison: HistoryComparison): Promise<boolean> {
     const { id, logger, failed, mark, raiseAlarm } = this.#options;
     const { voters, learners, localVotes, quorum } = this.#configuration();
-    const comparison = new HistoryComparison(this.#options);
     const checksPeers = this.#options.corruptCheckMs > 0 && this.#options.isLeader();
     const relations = new Map<Peer, Relation>();
     const votersThat = (...wanted: Relation[]): Peer[] =>

@@ -20,6 +20,8 @@ export interface FakeResponses {
   readonly isDowngradeEnabled?: () => boolean | Promise<boolean>;
   readonly promote?: (id: bigint) => readonly etcdserverpb.Member[];
   readonly hashKv?: (revision: number) => PeerHash | Promise<PeerHash>;
+  readonly digest?: (revision: number) => PeerHash | Promise<PeerHash>;
+  readonly status?: () => object | Promise<object>;
   readonly renewLease?: (id: bigint) => number | Promise<number>;
   readonly renewLeases?: (batch: RenewalBatch) => readonly number[] | Promise<readonly number[]>;
   readonly timeToLive?: (request: { id: bigint; keys: boolean }) => PeerLease | Promise<PeerLease>;
@@ -49,6 +51,9 @@ export class FakePeerRequests implements PeerRequests {
       responses.hashKv?.(revision),
     );
   }
+  digest(urls: readonly string[], revision: number, limits: RequestLimits): Promise<PeerHash> {
+    return this.#query("digest", urls, limits, (responses) => responses.digest?.(revision));
+  }
   renewLease(urls: readonly string[], id: bigint, limits: RequestLimits): Promise<number> {
     return this.#query("renewLease", urls, limits, (responses) => responses.renewLease?.(id));
   }
@@ -65,7 +70,7 @@ export class FakePeerRequests implements PeerRequests {
     return this.#query("timeToLive", urls, limits, (responses) => responses.timeToLive?.(request));
   }
   status(urls: readonly string[], limits: RequestLimits): Promise<object> {
-    return this.#query<object>("status", urls, limits, () => undefined);
+    return this.#query("status", urls, limits, (responses) => responses.status?.());
   }
   tokens(): Promise<never> {
     return Promise.reject(new PeerRequestError("GET /kvorum/tokens: status 404", 404));

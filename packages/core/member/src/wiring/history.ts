@@ -36,6 +36,7 @@ export function createHistory(
       ...shared,
       mark,
       startupWaitMs: settings.initialCorruptCheck === true ? requestTimeoutMs : STARTUP_WAIT_MS,
+      hashesAtStartup: settings.initialCorruptCheck === true,
       corruptCheckMs: settings.corruptCheckMs,
       isGo: (peerId) => releases.isGo(peerId),
       hash: (revision) => pacedHashes.hash(revision),

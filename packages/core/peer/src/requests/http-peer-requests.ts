@@ -121,9 +121,22 @@ export class HttpPeerRequests implements PeerRequests {
   }
 
   hashKv(urls: readonly string[], revision: number, limits: HashLimits): Promise<PeerHash> {
+    return this.#hash("/members/hashkv", urls, revision, limits);
+  }
+
+  digest(urls: readonly string[], revision: number, limits: RequestLimits): Promise<PeerHash> {
+    return this.#hash("/kvorum/digest", urls, revision, limits);
+  }
+
+  #hash(
+    path: string,
+    urls: readonly string[],
+    revision: number,
+    limits: HashLimits,
+  ): Promise<PeerHash> {
     const request: PeerRequest = {
       method: "GET",
-      path: "/members/hashkv",
+      path,
       headers: {
         "Content-Type": "application/json",
         ...this.#clusterHeader(),

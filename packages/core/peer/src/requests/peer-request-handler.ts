@@ -6,6 +6,7 @@
  *   GET  /members/hashkv        a hash of the keys; the request has a body
  *   GET  /version, /downgrade/enabled
  *   POST /leases, /leases/internal
+ *   GET  /kvorum/digest         the running digest, which etcd does not serve
  *   POST /kvorum/leases         a batch of renewals, which etcd does not serve
  *   GET  /kvorum/status         the status for extensions, which etcd does not serve
  *   POST /kvorum/maintenance/{method}  for the console, which etcd does not serve
@@ -101,7 +102,15 @@ export class PeerRequestHandler {
         if (allows(exchange, "GET")) this.#members(exchange);
         return true;
       case "/members/hashkv":
-        if (allows(exchange, "GET")) this.#hashKv(exchange);
+        if (allows(exchange, "GET")) {
+          this.#hash(
+            exchange,
+            request.headers["x-kvorum-paced"] === "1" ? "pacedHashKv" : "hashKv",
+          );
+        }
+        return true;
+      case "/kvorum/digest":
+        if (allows(exchange, "GET")) this.#hash(exchange, "digest");
         return true;
       case "/version":
         if (allows(exchange, "GET")) this.#version(exchange);
@@ -242,7 +251,7 @@ export class PeerRequestHandler {
     });
   }
 
-  #hashKv(exchange: Exchange): void {
+  #hash(exchange: Exchange, method: "hashKv" | "pacedHashKv" | "digest"): void {
     const { request, response } = exchange;
     this.#nameCluster(response);
     const requested = request.headers["x-etcd-cluster-id"];
@@ -258,7 +267,6 @@ export class PeerRequestHandler {
       }
       const caller = new AbortController();
       response.once("close", () => caller.abort());
-      const method = request.headers["x-kvorum-paced"] === "1" ? "pacedHashKv" : "hashKv";
       this.#settle(exchange, this.#options.services[method](revision, caller.signal), {
         respond: (hash) => {
           const fields = [

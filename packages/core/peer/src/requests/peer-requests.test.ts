@@ -242,6 +242,18 @@ test("hashKv() sends a GET with a body and identifies errors by their messages",
   await assert.rejects(stranger.hashKv(urls, 5, LIMITS), rejectsWith("ClusterIDMismatch"));
 });
 
+test("digest() is a separate request, with the errors of hashKv()", async (t) => {
+  const digest = { hash: 0xffff_ffff, revision: 7, compactRevision: 0, hashRevision: 5 };
+  const { requests, urls } = await start(t, {
+    digest: async (revision) => {
+      if (revision > 7) throw new RequestError("FutureRev");
+      return { ...digest, hashRevision: revision };
+    },
+  });
+  assert.deepEqual(await requests.digest(urls, 5, LIMITS), digest);
+  await assert.rejects(requests.digest(urls, 8, LIMITS), rejectsWith("FutureRev"));
+});
+
 test("the serving member aborts hashKv() when the requester disconnects", async (t) => {
   let aborted = (): void => {};
   const isAborted = new Promise<void>((resolve) => {

@@ -26,7 +26,7 @@ export const featureGates = {
   InitialCorruptCheck: {
     stage: "ALPHA",
     enabled: false,
-    help: "At startup, wait for the comparison of this member's keys with its peers' for up to the request timeout, instead of 1.5 s.",
+    help: "At startup, also compare the hash of all stored records with the peers', and wait for it for up to the request timeout.",
   },
   LeaseCheckpoint: {
     stage: "ALPHA",

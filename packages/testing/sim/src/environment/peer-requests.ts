@@ -85,6 +85,10 @@ export class SimulatedPeerRequests implements PeerRequests {
     return this.#request(urls, limits, (services) => services[method](revision));
   }
 
+  digest(urls: readonly string[], revision: number, limits: RequestLimits): Promise<PeerHash> {
+    return this.#request(urls, limits, (services) => services.digest(revision));
+  }
+
   renewLease(urls: readonly string[], id: bigint, limits: RequestLimits): Promise<number> {
     return this.#request(urls, limits, (services) => services.renewLease(id));
   }

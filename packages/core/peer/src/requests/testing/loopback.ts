@@ -25,6 +25,7 @@ export function services(expected: Partial<PeerServices>): PeerServices {
     promote: unexpected("promote"),
     hashKv: unexpected("hashKv"),
     pacedHashKv: unexpected("pacedHashKv"),
+    digest: unexpected("digest"),
     renewLease: unexpected("renewLease"),
     renewLeases: unexpected("renewLeases"),
     timeToLive: unexpected("timeToLive"),
