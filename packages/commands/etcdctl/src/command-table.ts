@@ -17,7 +17,7 @@ import {
   versionCommand,
 } from "@kvorum/command-kit";
 import { restoreFlags } from "@kvorum/offline/restore-flags";
-import { consistencyFlag, delFlags, getFlags, putFlags, watchFlags } from "./flag-specs.ts";
+import { consistencyFlag, requestSyntax, watchFlags } from "./flag-specs.ts";
 
 const endpointCluster = bool("cluster", "use all endpoints from the cluster member list");
 const peerUrls = text("peer-urls", "comma separated peer URLs for the member");
@@ -42,28 +42,28 @@ export const root: Command = {
   subcommands: [
     {
       name: "get",
-      positionals: "[options] <key> [range_end]",
+      ...requestSyntax.get,
       summary: "Gets the key or a range of keys",
-      flags: getFlags,
       load: async () => (await import("./commands/get.ts")).run,
     },
     {
       name: "put",
-      positionals: "[options] <key> <value> (<value> can also be given from stdin)",
+      ...requestSyntax.put,
       summary: "Puts the given key into the store",
-      flags: putFlags,
       load: async () => (await import("./commands/put.ts")).run,
     },
     {
       name: "del",
-      positionals: "[options] <key> [range_end]",
+      ...requestSyntax.del,
+      surplusMessage: () =>
+        "del command needs one argument as key and an optional argument as range_end",
       summary: "Removes the specified key or range of keys [key, range_end)",
-      flags: delFlags,
       load: async () => (await import("./commands/del.ts")).run,
     },
     {
       name: "txn",
       positionals: "[options]",
+      surplusMessage: () => "txn command does not accept argument",
       summary: "Txn processes all the requests in one transaction",
       flags: [{ ...bool("interactive", "Input transaction in interactive mode"), shorthand: "i" }],
       load: async () => (await import("./commands/txn.ts")).run,
@@ -95,6 +95,9 @@ export const root: Command = {
     },
     {
       name: "defrag",
+      positionals: "[revision]",
+      notes:
+        "The revision has no effect. It is accepted because runbooks pass it after a compaction.",
       summary: "Defragments the storage of the etcd members with given endpoints",
       flags: [
         endpointCluster,
@@ -185,6 +188,10 @@ export const root: Command = {
         {
           name: "add",
           positionals: "<memberName> [options]",
+          surplusMessage: (args) =>
+            ["too many arguments", ...args.filter((arg) => /^http/i.test(arg))].join(
+              ", did you mean --peer-urls=",
+            ),
           summary: "Adds a member into the cluster",
           flags: [peerUrls, bool("learner", "indicates if the new member is raft learner")],
           load: async () => (await import("./commands/member.ts")).add,
@@ -290,6 +297,8 @@ export const root: Command = {
     {
       name: "elect",
       positionals: "<election-name> [proposal]",
+      surplusMessage: () =>
+        "elect takes one election name argument and an optional proposal argument",
       summary: "Observes and participates in leader election",
       flags: [{ ...bool("listen", "observation mode"), shorthand: "l" }],
       load: async () => (await import("./commands/elect.ts")).run,

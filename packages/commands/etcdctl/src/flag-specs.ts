@@ -7,7 +7,7 @@ export const consistencyFlag: FlagSpec = {
   choices: ["l", "s"],
 };
 
-export const getFlags: readonly FlagSpec[] = [
+const getFlags: readonly FlagSpec[] = [
   consistencyFlag,
   {
     ...text("order", "Order of results; ASCEND or DESCEND (ASCEND by default)"),
@@ -31,14 +31,14 @@ export const getFlags: readonly FlagSpec[] = [
   bool("stream", "Stream the result in chunks"),
 ];
 
-export const putFlags: readonly FlagSpec[] = [
+const putFlags: readonly FlagSpec[] = [
   text("lease", "lease ID (in hexadecimal) to attach to the key", "0"),
   bool("prev-kv", "return the previous key-value pair before modification"),
   bool("ignore-value", "updates the key using its current value"),
   bool("ignore-lease", "updates the key using its current lease"),
 ];
 
-export const delFlags: readonly FlagSpec[] = [
+const delFlags: readonly FlagSpec[] = [
   bool("prefix", "delete keys with matching prefix"),
   bool("prev-kv", "return deleted key-value pairs"),
   bool(
@@ -55,3 +55,13 @@ export const watchFlags: readonly FlagSpec[] = [
   bool("prev-kv", "get the previous key-value pair before the event happens"),
   bool("progress-notify", "get periodic watch progress notification from server"),
 ];
+
+/** The arguments and flags of the commands that are also the requests of a transaction. */
+export const requestSyntax = {
+  get: { positionals: "[options] <key> [range_end]", flags: getFlags },
+  put: {
+    positionals: "[options] <key> <value> (<value> can also be given from stdin)",
+    flags: putFlags,
+  },
+  del: { positionals: "[options] <key> [range_end]", flags: delFlags },
+} as const;

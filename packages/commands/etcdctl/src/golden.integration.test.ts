@@ -32,15 +32,10 @@ const etcdctl = [join(repositoryRoot, "bin/etcdctl")];
 const lines = loadGoldenLines();
 
 /**
- * Skipped because the recorded command never exits. The recording only shows that the command is
- * not rejected.
+ * 153, 201, 244: the recorded command exits with 0 for an unknown subcommand.
+ * 253: it fails if a flag and its variable are both set. In Kvorum the flag takes precedence.
  */
-const ENDLESS_LINES: ReadonlySet<number> = new Set([172]);
-/**
- * The recorded command fails if a flag and its variable are both set. In Kvorum the flag takes
- * precedence.
- */
-const INTENDED_DIFFERENCES: ReadonlySet<number> = new Set([253]);
+const INTENDED_DIFFERENCES: ReadonlySet<number> = new Set([153, 201, 244, 253]);
 
 /**
  * The number of scenarios that run concurrently. The commands are mostly idle, but each scenario
@@ -67,7 +62,7 @@ function suite(
 
         test(`prints what etcdctl 3.7.1 printed`, async () => {
           outcomes = await runGoldenLines({
-            lines: lines.filter((line) => line.scenario === scenario && !ENDLESS_LINES.has(line.n)),
+            lines: lines.filter((line) => line.scenario === scenario),
             endpoint: member.endpoint,
             etcdctl,
           });

@@ -26,7 +26,6 @@ test("run() shows help on stdout for groups, --help and help", async () => {
   const lines: string[][] = [
     [],
     ["lease"],
-    ["member", "lst"],
     ["get", "--help"],
     ["-h"],
     ["help"],
@@ -42,7 +41,7 @@ test("run() shows help on stdout for groups, --help and help", async () => {
 });
 
 test("run() finds commands by any unambiguous prefix", async () => {
-  const compaction = await runWords(["compact", "a", "b"]);
+  const compaction = await runWords(["compact"]);
   assert.equal(compaction.stderr, "Error: compaction command needs 1 argument\n");
   const promote = await runWords(["mem", "prom"]);
   assert.deepEqual([promote.exit, promote.stderr], [128, "Error: member ID is not provided\n"]);
@@ -124,9 +123,7 @@ test("run() validates positional arguments first", async () => {
     [["member", "add"], "member name not provided"],
     [["member", "add", "m", "http://x"], "too many arguments, did you mean --peer-urls=http://x"],
     [["member", "add", "m"], "member peer urls not provided"],
-    [["alarm", "list", "x"], "alarm list command accepts no arguments"],
     [["move-leader"], "move-leader command needs 1 argument"],
-    [["auth", "enable", "x"], "auth enable command does not accept any arguments"],
     [["user", "add"], "user add command requires user name as its argument"],
     [
       ["user", "grant-role", "a"],

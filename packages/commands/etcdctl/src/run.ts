@@ -14,7 +14,6 @@ const etcdctl: Tool = {
   help: helpText,
   unknownCommandExitCode: ExitCode.Error,
   flagErrorExitCode: ExitCode.Error,
-  rejectsUnknownSubcommands: false,
 };
 
 /** Runs a command line and returns its exit code. Never throws for user errors. */

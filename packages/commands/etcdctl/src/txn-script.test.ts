@@ -65,11 +65,6 @@ test("readTransaction() rejects bad input with etcd's error messages and exit co
     ["\nget k --hex\n", "invalid txn request: get k --hex", 3],
     ["\nget k --order x\n", "bad sort order x", 4],
     ["\nput\n", "invalid txn compare request: put", 3],
-    [
-      "\ndel a b c\n",
-      "del command needs one argument as key and an optional argument as range_end",
-      128,
-    ],
     ["\n\n", "EOF", 3],
     ["", "EOF", 3],
     ['mod("k") = "0"\n', "EOF", 3],
@@ -109,7 +104,7 @@ test("parseComparison() supports every target and operator with 64-bit precision
     assert.equal(compare[field], 9223372036854775807n, name);
   }
   assert.equal(parseComparison('lease("k") = "694d5765fc71500b"').lease, 0x694d5765fc71500bn);
-  assert.deepEqual(parseComparison('val("\\xff") < "\\x00" rest').key, Uint8Array.of(0xff));
+  assert.deepEqual(parseComparison('val("\\xff") < "\\x00" # rest').key, Uint8Array.of(0xff));
   const operators: [string, number][] = [
     ["=", pb.CompareResult.EQUAL],
     ["!=", pb.CompareResult.NOT_EQUAL],
@@ -140,7 +135,7 @@ test("quoted strings may span lines, with LF or CRLF line endings", async () => 
     'value("a',
     'b") = "c ',
     "",
-    ' d" it\'s "ignored',
+    ' d" # it\'s "ignored',
     "value(`k`) = `x",
     "y`",
     "",
@@ -190,4 +185,19 @@ test("a Unicode space is part of a word, except at the end of a line", async () 
 
 test("a put without a value does not take it from the rest of a file", async () => {
   await assert.rejects(read("\nput a\nput b 1\n\n\n", true), /put command needs 1 argument/);
+});
+
+test("readTransaction() rejects input that it would not use", async () => {
+  for (const [input, message, exitCode] of [
+    ["\nput k two words\n\n\n", /^put "k": too many arguments.* in quotes$/, 128],
+    ["\n\nget a b c\n\n", /^get "a": unexpected argument "c"/, 128],
+    ["\ndel a b c\n", /^del "a": unexpected argument "c"/, 128],
+    ['mod("a") > "0" && mod("b") > "0"\n\n\n\n', /one comparison per line/, 3],
+    ['mod("a") > "0"\n\n\nput a 1\n\n\nput b 2\n\n', /^input after the failure requests/, 3],
+  ] as const) {
+    const error = await rejection(input);
+    assert.match(error.message, message);
+    assert.equal(error.exitCode, exitCode);
+  }
+  assert.equal((await read("\nput k v\n\n\n\n \n")).request.success?.length, 1);
 });

@@ -6,7 +6,7 @@ const none = { key: "", rangeEnd: "" };
 
 test("watchArguments() splits the key, range end and command", () => {
   assert.deepEqual(watchArguments(["k"], null, none), { key: "k", rangeEnd: null, command: null });
-  assert.deepEqual(watchArguments(["a", "b", "c"], null, none), {
+  assert.deepEqual(watchArguments(["a", "b"], null, none), {
     key: "a",
     rangeEnd: "b",
     command: null,

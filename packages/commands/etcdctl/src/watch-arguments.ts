@@ -1,7 +1,7 @@
 /** The key, range end and command for `watch`, taken from the arguments and the environment. */
 
 import { quoteText } from "@kvorum/base";
-import { badArguments } from "@kvorum/command-kit";
+import { badArguments, surplusProblem } from "@kvorum/command-kit";
 
 export interface WatchArguments {
   readonly key: string;
@@ -40,6 +40,8 @@ export function watchArguments(
   if (dashAt !== null && after.length === 0) {
     throw badArguments("bad number of arguments (found separator --, but no commands)");
   }
+  const problem = surplusProblem("[key] [range_end]", before);
+  if (problem !== null) throw badArguments(`${problem}. A command must follow --`);
   const [program, ...programArguments] = after;
   const command = program === undefined ? null : ([program, ...programArguments] as const);
   if (before.length === 0) {

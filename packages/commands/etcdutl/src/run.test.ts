@@ -27,7 +27,7 @@ test("run() prints the unknown-command error in both formats and exits with 1", 
       "Run 'etcdutl --help' for usage.\n" +
       'Error: unknown command "bogus" for "etcdutl"\n',
   );
-  assert.match((await runWords("versio", "x")).stdout, /^etcdutl version/);
+  assert.match((await runWords("versio")).stdout, /^etcdutl version/);
   assert.match((await runWords("hashkb")).stderr, /Did you mean this\?\n\thashkv\n/);
 });
 
@@ -39,7 +39,6 @@ test("run() prints command-line errors twice, before and after the usage", async
     [["version", "-w"], "flag needs an argument: 'w' in -w"],
     [["hand-back"], 'required flag(s) "data-dir", "output-dir" not set'],
     [["hand-back", "--data-dir", "d"], 'required flag(s) "output-dir" not set'],
-    [["hand-back", "extra"], "accepts 0 arg(s), received 1"],
     [["completion"], "accepts 1 arg(s), received 0"],
     [["completion", "tcsh"], 'invalid argument "tcsh" for "etcdutl completion"'],
   ] as const) {
@@ -51,8 +50,8 @@ test("run() prints command-line errors twice, before and after the usage", async
   }
 });
 
-test("run() shows help for no command, bare groups and unknown subcommands", async () => {
-  for (const words of [[], ["snapshot"], ["snapshot", "bogus"], ["help"], ["--help"], ["-h"]]) {
+test("run() shows help for no command and bare groups", async () => {
+  for (const words of [[], ["snapshot"], ["help"], ["--help"], ["-h"]]) {
     const result = await runWords(...words);
     assert.equal(result.exitCode, 0);
     assert.equal(result.stderr, "");
@@ -86,4 +85,17 @@ test("run() rejects an invalid target version and directories without data", asy
   const result = await runWords(...words);
   assert.equal(result.exitCode, 1);
   assert.match(result.stderr, /^Error: stat nowhere\/member\/snap\/kvorum.mdb: no such file or/);
+});
+
+test("run() rejects surplus arguments and unknown subcommands", async () => {
+  for (const [words, exitCode, message] of [
+    [["hand-back", "extra"], 128, 'unexpected argument "extra"'],
+    [["version", "extra"], 128, 'unexpected argument "extra"'],
+    [["snapshot", "status", "a.db", "b.db"], 128, 'unexpected argument "b.db"'],
+    [["snapshot", "save", "a.db"], 1, 'unknown command "save" for "etcdutl snapshot"'],
+  ] as const) {
+    const result = await runWords(...words);
+    assert.deepEqual([result.exitCode, result.stdout], [exitCode, ""]);
+    assert.ok(result.stderr.startsWith(`Error: ${message}`), result.stderr);
+  }
 });

@@ -1,7 +1,7 @@
 /**
  * Runs etcdutl: parses the arguments, dispatches the command and returns an exit code. The parser
- * is shared with etcdctl, except that usage errors are printed twice and an unknown subcommand
- * prints help. Environment variables are ignored.
+ * is shared with etcdctl, except that usage errors are printed twice. Environment variables
+ * are ignored.
  */
 
 import { commandHelp, dispatch, ExitCode, type Terminal, type Tool } from "@kvorum/command-kit";
@@ -14,7 +14,6 @@ const etcdutl: Tool = {
   help: commandHelp,
   unknownCommandExitCode: ExitCode.Error,
   flagErrorExitCode: ExitCode.Error,
-  rejectsUnknownSubcommands: false,
   repeatsUsageErrors: true,
 };
 

@@ -6,14 +6,11 @@ import { defineRun } from "@kvorum/feature-kit/command";
 import { startEtcd } from "@kvorum/test-server";
 import { runKvorum } from "@kvorum/testkit/features";
 
-const get = defineRun(
-  async (session) => {
-    const key = session.args[0]!;
-    const value = (await (await session.etcd()).get(key)) ?? "";
-    session.print({ value, id: 2n ** 63n }, [{ header: ["key", "value"], rows: [[key, value]] }]);
-  },
-  { positionals: [1, 1] },
-);
+const get = defineRun(async (session) => {
+  const key = session.args[0]!;
+  const value = (await (await session.etcd()).get(key)) ?? "";
+  session.print({ value, id: 2n ** 63n }, [{ header: ["key", "value"], rows: [[key, value]] }]);
+});
 const wait = defineRun(async (session) => {
   const etcd = await session.etcd();
   const pending = etcd.get("k");

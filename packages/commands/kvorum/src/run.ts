@@ -29,7 +29,6 @@ export async function run(
     help,
     unknownCommandExitCode: UNKNOWN_COMMAND_EXIT_CODE,
     flagErrorExitCode: ExitCode.BadArguments,
-    rejectsUnknownSubcommands: true,
   };
   return await dispatch(tool, words[0] === "help" ? [...words.slice(1), "-h"] : words, terminal);
 }

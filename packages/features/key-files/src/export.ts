@@ -38,7 +38,7 @@ export const run = defineRun(
       throw namingPrefix(error, session.args[0]!);
     }
   },
-  { positionals: [1, 1], promptsOnStderr: true, handlesHangupAndQuit: true },
+  { promptsOnStderr: true, handlesHangupAndQuit: true },
 );
 
 async function exportKeys(session: Session, progress: Progress | null) {

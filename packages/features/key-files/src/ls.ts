@@ -45,7 +45,7 @@ export const run = defineRun(
     session.print({ revision, entries }, lines);
     if (items.length === 0) session.note("No keys.");
   },
-  { positionals: [0, 1], promptsOnStderr: true },
+  { promptsOnStderr: true },
 );
 
 async function list(session: Session, client: Client, prefix: Uint8Array, depth: number) {

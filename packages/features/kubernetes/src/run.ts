@@ -38,35 +38,32 @@ class Printer {
   }
 }
 
-export const get = defineRun(
-  async (session) => {
-    const { args, flags } = session;
-    const [key, revision] = [args[0]!, flags.counter("rev")];
-    if (key === "") throw badArguments("the key must not be empty");
-    if (revision < 0) throw badArguments("--rev must not be negative");
-    const store = (await session.etcd()).bytes();
-    const range = flags.bool("prefix") ? { prefix: key } : { from: key, to: `${key}\0` };
-    const options = {
-      serializable: flags.bool("stale"),
-      pageSize: 100,
-      ...(revision > 0 && { revision }),
-    };
-    const printer = new Printer(session);
-    let [found, failed] = [0, 0];
-    for await (const entry of store.scan(range, options)) {
-      found++;
-      if (!printer.print(entry.key, entry.value, entry.revision)) failed++;
-    }
-    if (found === 0) {
-      const problem = flags.bool("prefix")
-        ? "no key has this prefix"
-        : "the key does not exist; for a prefix, add --prefix";
-      throw new CommandError(ExitCode.Error, problem);
-    }
-    return failed > 0 ? ExitCode.Error : ExitCode.Success;
-  },
-  { positionals: [1, 1] },
-);
+export const get = defineRun(async (session) => {
+  const { args, flags } = session;
+  const [key, revision] = [args[0]!, flags.counter("rev")];
+  if (key === "") throw badArguments("the key must not be empty");
+  if (revision < 0) throw badArguments("--rev must not be negative");
+  const store = (await session.etcd()).bytes();
+  const range = flags.bool("prefix") ? { prefix: key } : { from: key, to: `${key}\0` };
+  const options = {
+    serializable: flags.bool("stale"),
+    pageSize: 100,
+    ...(revision > 0 && { revision }),
+  };
+  const printer = new Printer(session);
+  let [found, failed] = [0, 0];
+  for await (const entry of store.scan(range, options)) {
+    found++;
+    if (!printer.print(entry.key, entry.value, entry.revision)) failed++;
+  }
+  if (found === 0) {
+    const problem = flags.bool("prefix")
+      ? "no key has this prefix"
+      : "the key does not exist; for a prefix, add --prefix";
+    throw new CommandError(ExitCode.Error, problem);
+  }
+  return failed > 0 ? ExitCode.Error : ExitCode.Success;
+});
 
 export const decode = defineRun(async (session) => {
   const input = session.terminal.readInput();

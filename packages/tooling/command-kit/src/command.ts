@@ -20,8 +20,13 @@ export type Run = (call: CommandCall) => Promise<number>;
 
 export interface Command {
   readonly name: string;
-  /** The positional arguments as shown in the help text, such as `<key> [range_end]`. */
+  /**
+   * Declares the positional arguments, for the help text and for the check that rejects a surplus:
+   * `<required>`, `[optional]`, and `...` for any number. Absent if the command takes none.
+   */
   readonly positionals?: string;
+  /** Replaces the standard message for surplus arguments with the one that etcd prints. */
+  readonly surplusMessage?: (args: readonly string[]) => string;
   /** Allowed values of the only positional argument, for shell completion. */
   readonly choices?: readonly string[];
   /** A one-line description of the command, without a final period. */

@@ -3,10 +3,11 @@
 import { quoteText } from "@kvorum/base";
 import type { Command } from "./command.ts";
 import { findCommand, firstPositional, suggestions } from "./command-lookup.ts";
-import { CommandError, ExitCode } from "./exit.ts";
+import { badArguments, CommandError, ExitCode } from "./exit.ts";
 import { FlagError, FlagSet, type FlagSpec } from "./flags.ts";
 import { pathName, usageText } from "./help.ts";
 import { helpFlag } from "./help-flag.ts";
+import { surplusProblem } from "./positionals.ts";
 import type { Terminal } from "./terminal.ts";
 
 export interface Tool {
@@ -16,11 +17,6 @@ export interface Tool {
   readonly help: (path: readonly Command[]) => string;
   readonly unknownCommandExitCode: number;
   readonly flagErrorExitCode: number;
-  /**
-   * Whether an unknown subcommand of a group is an error. If false, the group's help is printed
-   * instead.
-   */
-  readonly rejectsUnknownSubcommands: boolean;
   /** Whether a usage error is printed again after the usage text (docs/spec/etcdutl.md 1). */
   readonly repeatsUsageErrors?: boolean;
 }
@@ -47,10 +43,12 @@ export async function dispatch(
     const line = `Error: ${message}\n`;
     terminal.writeError(`${line}${usage}\n${tool.repeatsUsageErrors ? line : ""}`);
   };
-  if (path.length === 1 || (tool.rejectsUnknownSubcommands && command.load === undefined)) {
+  const flags = new FlagSet([...flagsOf(path), ...(command.flags ?? [])]);
+  if (command.load === undefined) {
     const at = firstPositional(rest, flagsOf(path));
     if (at >= 0) {
-      const exitCode = await fallback?.();
+      // An unknown subcommand alone must not select another tool.
+      const exitCode = path.length > 1 && canParse(flags, rest) ? undefined : await fallback?.();
       if (exitCode !== undefined) return exitCode;
       writeUsageError(
         unknownCommandText(path, rest[at]!),
@@ -59,11 +57,14 @@ export async function dispatch(
       return tool.unknownCommandExitCode;
     }
   }
-  const flags = new FlagSet([...flagsOf(path), ...(command.flags ?? [])]);
   let isParsed = false;
   try {
     const args = command.takesRawWords === true ? rest : flags.parse(rest);
     isParsed = true;
+    if (!flags.bool("help") && command.takesRawWords !== true) {
+      const problem = surplusProblem(command.positionals, args, rest);
+      if (problem !== null) throw badArguments(command.surplusMessage?.(args) ?? problem);
+    }
     if (flags.bool("help") || command.load === undefined) {
       terminal.writeOut(tool.help(path));
       return ExitCode.Success;
@@ -80,6 +81,16 @@ export async function dispatch(
     if (!(error instanceof CommandError)) throw error;
     if (error.message !== "") terminal.writeError(`Error: ${error.message}\n`);
     return error.exitCode;
+  }
+}
+
+function canParse(flags: FlagSet, words: readonly string[]): boolean {
+  try {
+    flags.parse(words);
+    return true;
+  } catch (error) {
+    if (error instanceof FlagError) return false;
+    throw error;
   }
 }
 

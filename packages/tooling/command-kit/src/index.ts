@@ -42,6 +42,7 @@ export {
   selectedFormat,
 } from "./output.ts";
 export type { Output } from "./output-buffer.ts";
+export { arity, surplusProblem } from "./positionals.ts";
 export { ProcessTerminal, processArguments } from "./process-terminal.ts";
 export { Progress } from "./progress.ts";
 export { requireArguments, requireFlags } from "./requirements.ts";

@@ -137,11 +137,11 @@ export class ProcessTerminal implements Terminal {
     return Buffer.concat(parts);
   }
 
-  readLine(): string | null {
+  readLine(waits = true): string | null {
     for (;;) {
       const line = nextLine(this.#lines);
       if (line !== null) return line;
-      if (this.#hasEnded) return null;
+      if (this.#hasEnded || !waits) return null;
       const chunk = readChunk(READ_CHUNK_BYTES);
       if (chunk.length > 0) this.#lines.push(chunk);
       else {

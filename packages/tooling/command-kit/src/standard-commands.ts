@@ -66,7 +66,7 @@ export const completionCommands = (tool: string): Command[] => [
 
 export const helpCommand = (help: (path: readonly Command[]) => string): Command => ({
   name: "help",
-  positionals: "[command]",
+  positionals: "[command...]",
   summary: "Help about any command",
   load: printing(({ path: [root], args, inheritedFlags, terminal }) => {
     const { path, words } = findCommand(root, args, () => [...inheritedFlags, helpFlag]);

@@ -1,4 +1,4 @@
-import { badArguments, type CommandCall } from "@kvorum/command-kit";
+import type { CommandCall } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { maintenance } from "@kvorum/transport";
 import { alarmRendering } from "../render/alarm.ts";
@@ -6,7 +6,6 @@ import { withClient } from "../session.ts";
 
 /** `alarm list` */
 export async function list(call: CommandCall): Promise<number> {
-  if (call.args.length !== 0) throw badArguments("alarm list command accepts no arguments");
   return await withClient(call, async (session, client, options) => {
     const response = await client.unary(maintenance.alarm, {}, options);
     session.display(alarmRendering(response, session));
@@ -18,7 +17,6 @@ export async function list(call: CommandCall): Promise<number> {
  * call.
  */
 export async function disarm(call: CommandCall): Promise<number> {
-  if (call.args.length !== 0) throw badArguments("alarm disarm command accepts no arguments");
   return await withClient(call, async (session, client, options) => {
     const disarmed = pb.createAlarmResponse();
     const active = await client.unary(maintenance.alarm, {}, options);

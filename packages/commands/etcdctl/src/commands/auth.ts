@@ -1,4 +1,4 @@
-import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
+import { type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { auth, ClientError } from "@kvorum/transport";
 import { withClient } from "../session.ts";
@@ -10,7 +10,6 @@ const ROOT = "root";
  * first.
  */
 export async function enable(call: CommandCall): Promise<number> {
-  noArguments(call, "enable");
   return await withClient(call, async (session, client, options) => {
     for (let attempt = 0; ; attempt++) {
       try {
@@ -33,7 +32,6 @@ export async function enable(call: CommandCall): Promise<number> {
 
 /** `auth disable` */
 export async function disable(call: CommandCall): Promise<number> {
-  noArguments(call, "disable");
   return await withClient(call, async (session, client, options) => {
     await client.unary(auth.disable, {}, options);
     session.terminal.writeOut("Authentication Disabled\n");
@@ -42,7 +40,6 @@ export async function disable(call: CommandCall): Promise<number> {
 
 /** `auth status` */
 export async function status(call: CommandCall): Promise<number> {
-  noArguments(call, "status");
   return await withClient(call, async (session, client, options) => {
     const response = await client.unary(auth.status, {}, options);
     session.display(
@@ -55,9 +52,4 @@ export async function status(call: CommandCall): Promise<number> {
       }),
     );
   });
-}
-
-function noArguments(call: CommandCall, name: string): void {
-  if (call.args.length === 0) return;
-  throw badArguments(`auth ${name} command does not accept any arguments`);
 }

@@ -1,11 +1,19 @@
 import { formatDuration } from "@kvorum/base";
-import { type CommandCall, CommandError, ExitCode } from "@kvorum/command-kit";
+import {
+  badArguments,
+  type CommandCall,
+  CommandError,
+  ExitCode,
+  surplusProblem,
+} from "@kvorum/command-kit";
 import { maintenance } from "@kvorum/transport";
 import { queryEach, withEndpoints } from "../each-endpoint.ts";
 
 /** `defrag`: defragments the endpoints sequentially, continuing if one fails. */
 export async function run(call: CommandCall): Promise<number> {
-  const { flags, terminal } = call;
+  const { args, flags, terminal } = call;
+  const problem = /^\d*$/.test(args[0] ?? "") ? null : surplusProblem(undefined, args);
+  if (problem !== null) throw badArguments(problem);
   if (flags.isChanged("data-dir")) return await (await import("./offline.ts")).defragOffline(call);
   return await withEndpoints(call, async (session, endpoints) => {
     let failures = 0;

@@ -20,7 +20,6 @@ export async function cancel(call: CommandCall): Promise<number> {
 
 function targetVersion(call: CommandCall): string {
   if (call.args.length < 1) throw badArguments("TARGET_VERSION not provided");
-  if (call.args.length > 1) throw badArguments("too many arguments");
   const version = call.args[0]!;
   if (version === "") throw badArguments("target version not provided");
   return version;

@@ -25,12 +25,6 @@ export async function list(call: CommandCall): Promise<number> {
 export async function add(call: CommandCall): Promise<number> {
   const { args, flags, terminal } = call;
   if (args.length < 1) throw badArguments("member name not provided");
-  if (args.length > 1) {
-    const hints = args
-      .filter((arg) => arg.toLowerCase().startsWith("http"))
-      .map((arg) => `, did you mean --peer-urls=${arg}`);
-    throw badArguments(`too many arguments${hints.join("")}`);
-  }
   const name = args[0]!;
   const peerURLs = peerUrls(call);
   const isLearner = flags.bool("learner");

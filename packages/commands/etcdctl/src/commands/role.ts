@@ -31,7 +31,6 @@ export async function get(call: CommandCall): Promise<number> {
 
 /** `role list` */
 export async function list(call: CommandCall): Promise<number> {
-  if (call.args.length !== 0) throw badArguments("role list command requires no arguments");
   return await withClient(call, async (session, client) => {
     const response = await client.unary(auth.roleList, {});
     session.display(

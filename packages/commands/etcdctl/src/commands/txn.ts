@@ -1,5 +1,5 @@
 import { fstatSync } from "node:fs";
-import { badArguments, type CommandCall, usageText } from "@kvorum/command-kit";
+import { type CommandCall, usageText } from "@kvorum/command-kit";
 import { kv } from "@kvorum/transport";
 import { txnRendering } from "../render/kv.ts";
 import { withClient } from "../session.ts";
@@ -7,8 +7,7 @@ import { readTransaction } from "../txn-script.ts";
 
 /** `txn`: reads the transaction from stdin, with prompts if `-i` is set. */
 export async function run(call: CommandCall): Promise<number> {
-  const { args, flags, terminal } = call;
-  if (args.length !== 0) throw badArguments("txn command does not accept argument");
+  const { flags, terminal } = call;
   const isInteractive = flags.bool("interactive");
   return await withClient(call, async (session, client) => {
     const request = await readTransaction(terminal, {

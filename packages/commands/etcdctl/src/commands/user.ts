@@ -67,7 +67,6 @@ export async function get(call: CommandCall): Promise<number> {
 
 /** `user list` */
 export async function list(call: CommandCall): Promise<number> {
-  if (call.args.length !== 0) throw badArguments("user list command requires no arguments");
   return await withClient(call, async (session, client) => {
     const response = await client.unary(auth.userList, {});
     session.display(

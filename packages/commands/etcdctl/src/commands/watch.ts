@@ -35,6 +35,9 @@ export async function run(call: CommandCall): Promise<number> {
   };
   checkWatchEnvironment(environment);
   const isInteractive = flags.bool("interactive");
+  if (isInteractive && args.length > 0) {
+    throw badArguments("watch --interactive takes no arguments; it reads its requests from stdin");
+  }
   const given = isInteractive ? null : watchArguments(args, flags.dashAt, environment);
   return await withSession(
     call,
@@ -92,7 +95,8 @@ async function serveLines(
           } else start(line, words.slice(1));
           break;
         case "progress":
-          connection.requestProgress();
+          if (words.length === 1) connection.requestProgress();
+          else terminal.writeError(`Invalid command ${line} (progress takes no arguments)\n`);
           break;
         default:
           terminal.writeError(`Invalid command ${line} (only support watch)\n`);

@@ -20,7 +20,7 @@ export type Run = (call: Call) => Promise<number>;
 export interface V2Command {
   readonly name: string;
   readonly help: string;
-  /** The positional arguments shown in the usage line. */
+  /** Declares the positional arguments, like `positionals` in the v3 command table. */
   readonly usage?: string;
   readonly options?: readonly OptionSpec[];
   /** Loads the implementation. Absent for a command group. */

@@ -89,8 +89,6 @@ get /d/_hidden
 get --quorum /a/b
 get -q /a/b
 get --sort /a/b
-get /a/b /m
-get /a/b -o json
 rmdir /d
 rmdir /a/b
 rmdir /e

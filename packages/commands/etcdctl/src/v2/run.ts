@@ -4,10 +4,10 @@
  */
 
 import type { Terminal } from "@kvorum/command-kit";
-import { ETCD_VERSION } from "@kvorum/command-kit";
+import { ETCD_VERSION, surplusProblem } from "@kvorum/command-kit";
 import type { V2Command } from "./command.ts";
 import { commands, globalOptions } from "./command-table.ts";
-import { ExitCode, Failure } from "./failures.ts";
+import { ExitCode, Failure, keyFailure } from "./failures.ts";
 import { commandHelp, toolHelp } from "./help.ts";
 import { OptionError, type OptionSpec, Options } from "./options.ts";
 import { openSession } from "./session.ts";
@@ -93,6 +93,9 @@ async function execute(
     return ExitCode.Success;
   }
   try {
+    // Subcommands reject a surplus themselves, with etcd's messages.
+    const problem = path === command.name ? surplusProblem(command.usage, args, words) : null;
+    if (problem !== null) throw keyFailure(ExitCode.BadArguments, problem);
     const run = await command.load!();
     return await run({ session: await openSession(globals, terminal), globals, options, args });
   } catch (error) {

@@ -6,7 +6,6 @@ import {
   formatSize,
   type LogFields,
   Progress,
-  requireArguments,
   requireFlags,
   writeLog,
 } from "@kvorum/command-kit";
@@ -17,7 +16,6 @@ import { NodeFileSystem } from "@kvorum/storage";
 /** `defrag --data-dir <dir>` */
 export async function run(call: CommandCall): Promise<number> {
   const { flags, terminal } = call;
-  requireArguments(call, 0);
   requireFlags(call, ["data-dir"]);
   const dataDirectory = flags.string("data-dir");
   const fileSystem = new NodeFileSystem();

@@ -1,11 +1,5 @@
 import { join } from "node:path";
-import {
-  type CommandCall,
-  ExitCode,
-  requireArguments,
-  requireFlags,
-  writeLog,
-} from "@kvorum/command-kit";
+import { type CommandCall, ExitCode, requireFlags, writeLog } from "@kvorum/command-kit";
 import { unreferencedTimers } from "@kvorum/http2";
 import { handBack, parseRelease, wrapExpectedError } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
@@ -13,7 +7,6 @@ import { NodeFileSystem } from "@kvorum/storage";
 /** `hand-back --data-dir D --output-dir O` */
 export async function run(call: CommandCall): Promise<number> {
   const { flags, terminal } = call;
-  requireArguments(call, 0);
   requireFlags(call, ["data-dir", "output-dir"]);
   const orNull = (name: string): string | null => flags.string(name) || null;
   try {

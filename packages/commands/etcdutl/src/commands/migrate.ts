@@ -6,7 +6,6 @@ import {
   ExitCode,
   type LogFields,
   parseOrFail,
-  requireArguments,
   requireFlags,
   writeLog,
 } from "@kvorum/command-kit";
@@ -35,7 +34,6 @@ import { requireFile } from "./open-file.ts";
 /** `migrate --data-dir <dir> --target-version X.Y` */
 export async function run(call: CommandCall): Promise<number> {
   const { flags, terminal } = call;
-  requireArguments(call, 0);
   requireFlags(call, ["data-dir", "target-version"]);
   const target = parseTarget(flags.string("target-version"));
   const dataDirectory = flags.string("data-dir");

@@ -7,6 +7,7 @@ import {
   FlagSet,
   findCommand,
   helpFlag,
+  surplusProblem,
   usageText,
 } from "@kvorum/command-kit";
 import { root, starts } from "./command-table.ts";
@@ -25,11 +26,12 @@ export async function run(words: readonly string[], process: ProxyProcess): Prom
   const flags = new FlagSet([helpFlag, ...(command.flags ?? [])]);
   try {
     const args = flags.parse(rest);
+    const problem = flags.bool("help") ? null : surplusProblem(command.positionals, args, rest);
+    if (problem !== null) throw new FlagError(problem);
     if (flags.bool("help") || load === undefined) {
       terminal.writeOut(commandHelp(path));
       return 0;
     }
-    if (args.length > 0) throw new FlagError(`unexpected argument "${args[0]}"`);
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
     terminal.writeError(`Error: ${error.message}\n${usageText(path)}\n${error.message}`);

@@ -22,7 +22,7 @@ import { acceptsPassword, authIsEnabled, readPasswords } from "./passwords.ts";
 import { readAccess, readListingPrefix } from "./read-cluster.ts";
 import { runStep, stepJson, stepText } from "./steps.ts";
 
-export const run = defineRun(importAccess, { positionals: [1, 1], promptsOnStderr: true });
+export const run = defineRun(importAccess, { promptsOnStderr: true });
 
 async function importAccess(session: Session): Promise<number> {
   const { flags } = session;

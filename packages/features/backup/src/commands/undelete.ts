@@ -19,38 +19,35 @@ import { snapshotPath, withSnapshotSource } from "./restore/snapshot-source.ts";
 import { readTarget } from "./target.ts";
 import { type Past, Undelete } from "./undelete-plan.ts";
 
-export const run = defineRun(
-  async (session) => {
-    const { flags } = session;
-    const [key] = session.args;
-    const isSingleKey = key !== undefined;
-    if (isSingleKey && flags.isChanged("prefix"))
-      throw badArguments("pass a key or --prefix, not both");
-    if (!key && !flags.isChanged("prefix")) {
-      const hint = flags.isChanged("key")
-        ? "--key is the TLS key file"
-        : '--prefix "" selects all keys';
-      throw badArguments(`--prefix is required, or one key as an argument; ${hint}`);
-    }
-    const prefix = textToBytes(key ?? flags.string("prefix"));
-    const toPrefix = flags.isChanged("to-prefix") ? textToBytes(flags.string("to-prefix")) : prefix;
-    const selection = { prefix, isSingleKey, toPrefix, overwrites: flags.bool("overwrite") };
-    const target = readTarget(session);
-    if (target.kind !== "revision" && !hasArchive(session)) {
-      throw badArguments(
-        "pass --revision, or the archive with --from, which maps times and indexes to revisions",
-      );
-    }
-    const { client } = await session.etcd();
-    const undelete = new Undelete(session, client, selection);
-    try {
-      return await withPast(session, client, target, prefix, (past) => undelete.run(past));
-    } finally {
-      undelete.printOutcome();
-    }
-  },
-  { positionals: [0, 1] },
-);
+export const run = defineRun(async (session) => {
+  const { flags } = session;
+  const [key] = session.args;
+  const isSingleKey = key !== undefined;
+  if (isSingleKey && flags.isChanged("prefix"))
+    throw badArguments("pass a key or --prefix, not both");
+  if (!key && !flags.isChanged("prefix")) {
+    const hint = flags.isChanged("key")
+      ? "--key is the TLS key file"
+      : '--prefix "" selects all keys';
+    throw badArguments(`--prefix is required, or one key as an argument; ${hint}`);
+  }
+  const prefix = textToBytes(key ?? flags.string("prefix"));
+  const toPrefix = flags.isChanged("to-prefix") ? textToBytes(flags.string("to-prefix")) : prefix;
+  const selection = { prefix, isSingleKey, toPrefix, overwrites: flags.bool("overwrite") };
+  const target = readTarget(session);
+  if (target.kind !== "revision" && !hasArchive(session)) {
+    throw badArguments(
+      "pass --revision, or the archive with --from, which maps times and indexes to revisions",
+    );
+  }
+  const { client } = await session.etcd();
+  const undelete = new Undelete(session, client, selection);
+  try {
+    return await withPast(session, client, target, prefix, (past) => undelete.run(past));
+  } finally {
+    undelete.printOutcome();
+  }
+});
 
 type Body = (past: Past) => Promise<number>;
 

@@ -21,33 +21,30 @@ import { readAt, readFromWatch } from "./watch-source.ts";
 /** JSON output is built in memory, so its differences are limited. */
 const MAX_JSON_DIFF_CHARS = 64 << 20;
 
-export const run = defineRun(
-  async (session) => {
-    const { sinceMs, ...selection } = readSelection(session);
-    const { client } = await session.etcd();
-    const plain = await readFromPlainApi(session, selection);
-    const history =
-      typeof plain === "string" ? await readFromWatch(session, client, selection, plain) : plain;
-    const diffOf = (change: Change) => readDiff(client, change, history.compactedAt);
-    const hasDiff = session.flags.bool("diff");
-    const authors = session.flags.bool("authors")
-      ? await findAuthors(session, client, history.changes)
-      : null;
-    const report = { history, authors };
-    if (session.format === "json") await printJson(session, report, hasDiff ? diffOf : null);
-    else if (hasDiff) await printDiffs(session, report, diffOf);
-    else printTable(session, report);
-    if (history.changes.length === 0) {
-      const isTimed = sinceMs !== null && history.withoutTimes === null;
-      session.note(`No changes${isTimed ? ` since ${new Date(sinceMs).toISOString()}` : ""}.`);
-      const hint = selection.isPrefix ? null : await prefixHint(client, selection.key);
-      if (hint !== null) session.note(hint);
-    }
-    printNotes(session, selection, history);
-    for (const line of authors === null ? [] : explainMissing(authors)) session.note(line);
-  },
-  { positionals: [1, 1] },
-);
+export const run = defineRun(async (session) => {
+  const { sinceMs, ...selection } = readSelection(session);
+  const { client } = await session.etcd();
+  const plain = await readFromPlainApi(session, selection);
+  const history =
+    typeof plain === "string" ? await readFromWatch(session, client, selection, plain) : plain;
+  const diffOf = (change: Change) => readDiff(client, change, history.compactedAt);
+  const hasDiff = session.flags.bool("diff");
+  const authors = session.flags.bool("authors")
+    ? await findAuthors(session, client, history.changes)
+    : null;
+  const report = { history, authors };
+  if (session.format === "json") await printJson(session, report, hasDiff ? diffOf : null);
+  else if (hasDiff) await printDiffs(session, report, diffOf);
+  else printTable(session, report);
+  if (history.changes.length === 0) {
+    const isTimed = sinceMs !== null && history.withoutTimes === null;
+    session.note(`No changes${isTimed ? ` since ${new Date(sinceMs).toISOString()}` : ""}.`);
+    const hint = selection.isPrefix ? null : await prefixHint(client, selection.key);
+    if (hint !== null) session.note(hint);
+  }
+  printNotes(session, selection, history);
+  for (const line of authors === null ? [] : explainMissing(authors)) session.note(line);
+});
 
 function readSelection({ args, flags, terminal }: Session): Selection & { sinceMs: number | null } {
   const isPrefix = flags.bool("prefix");

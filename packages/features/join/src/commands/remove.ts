@@ -15,39 +15,36 @@ const RETRY_LIMIT_MS = 60_000;
 const RETRY_INTERVAL_MS = 500;
 const PROBE_TIMEOUT_MS = 5000;
 
-export const run = defineRun(
-  async (session) => {
-    const members = await listMembers(session);
-    const targets = findTargets(session, members);
-    if (targets.size === 0) {
-      session.print({ members: [], applied: false }, ["No member to remove."]);
-      return;
-    }
-    const states = await Promise.all(
-      members.map((member) => examine(session, member, targets.has(member))),
-    );
-    const plan = planRemoval(states);
-    const isApplied = session.flags.bool("apply");
-    const remaining = states.filter(({ isLearner, isTarget }) => !isLearner && !isTarget);
-    const tolerated = Math.floor((remaining.length - 1) / 2);
-    session.print({ members: plan, applied: isApplied }, [
-      { header: ["remove", "id", "role", "health"], rows: plan.map(planRow) },
-      `Remaining voters: ${remaining.map(labelOf).join(", ")}. Tolerated failures: ${tolerated}.`,
-    ]);
-    if (!isApplied) {
-      session.note("Nothing was changed. Add --apply to remove these members.");
-      return;
-    }
-    const { client } = await session.etcd();
-    for (const target of plan) {
-      const member = members[states.indexOf(target)]!;
-      if (target.isLeader) await moveLeadership(session, member, remaining[0]!);
-      await remove(session, client, member.ID);
-      session.note(`Removed ${labelOf(target)}.`);
-    }
-  },
-  { positionals: [1, Number.POSITIVE_INFINITY] },
-);
+export const run = defineRun(async (session) => {
+  const members = await listMembers(session);
+  const targets = findTargets(session, members);
+  if (targets.size === 0) {
+    session.print({ members: [], applied: false }, ["No member to remove."]);
+    return;
+  }
+  const states = await Promise.all(
+    members.map((member) => examine(session, member, targets.has(member))),
+  );
+  const plan = planRemoval(states);
+  const isApplied = session.flags.bool("apply");
+  const remaining = states.filter(({ isLearner, isTarget }) => !isLearner && !isTarget);
+  const tolerated = Math.floor((remaining.length - 1) / 2);
+  session.print({ members: plan, applied: isApplied }, [
+    { header: ["remove", "id", "role", "health"], rows: plan.map(planRow) },
+    `Remaining voters: ${remaining.map(labelOf).join(", ")}. Tolerated failures: ${tolerated}.`,
+  ]);
+  if (!isApplied) {
+    session.note("Nothing was changed. Add --apply to remove these members.");
+    return;
+  }
+  const { client } = await session.etcd();
+  for (const target of plan) {
+    const member = members[states.indexOf(target)]!;
+    if (target.isLeader) await moveLeadership(session, member, remaining[0]!);
+    await remove(session, client, member.ID);
+    session.note(`Removed ${labelOf(target)}.`);
+  }
+});
 
 function planRow(state: MemberState): string[] {
   const role = state.isLearner ? "learner" : state.isLeader ? "leader" : "follower";

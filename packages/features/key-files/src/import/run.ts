@@ -46,7 +46,7 @@ export const run: Run = (call) => {
   checkFlags(flags);
   // Reading blocks the thread, so it precedes the signal handlers, which would delay Ctrl+C.
   const source = args.length === 1 ? readSource(args[0]!, flags, terminal) : null;
-  const options = { positionals: [1, 1], handlesInterrupt: true, promptsOnStderr: true } as const;
+  const options = { handlesInterrupt: true, promptsOnStderr: true };
   return defineRun((session) => importKeys(session, source!), options)(call);
 };
 

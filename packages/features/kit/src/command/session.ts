@@ -1,6 +1,7 @@
 /** The environment of one command: its clients, output, progress line and interruption. */
 
 import {
+  arity,
   badArguments,
   type CommandCall,
   CommandError,
@@ -27,8 +28,6 @@ import { type Block, blocksText, jsonText, printable } from "./output.ts";
 import { RetryingClient } from "./retrying-client.ts";
 
 export interface SessionOptions {
-  /** The minimum and maximum number of positional arguments. Default: none are allowed. */
-  readonly positionals?: readonly [min: number, max: number];
   /**
    * Keeps the clients open after SIGINT or SIGTERM, so that the command can clean up when `signal`
    * is aborted. By default they are closed, which cancels all calls.
@@ -49,7 +48,7 @@ export function defineRun(
   options: SessionOptions = {},
 ): Run {
   return async (call) => {
-    checkPositionals(call, options.positionals ?? [0, 0]);
+    checkRequiredArguments(call);
     const interruption = new AbortController();
     const session = new Session(call, interruption.signal, options);
     const interrupt = () => {
@@ -84,12 +83,10 @@ function isCancellation(error: unknown): boolean {
   return cause instanceof Error && (cause.name === "AbortError" || cause.name === "ClientError");
 }
 
-function checkPositionals({ args, path }: CommandCall, [min, max]: readonly [number, number]) {
-  if (args.length >= min && args.length <= max) return;
-  const problem =
-    args.length < min ? "missing argument" : `unexpected argument "${printable(args[max]!)}"`;
-  const usage = [pathName(path), path[path.length - 1]!.positionals ?? [], "[flags]"].flat();
-  throw badArguments(`${problem}\nUsage: ${usage.join(" ")}`);
+function checkRequiredArguments({ args, path }: CommandCall): void {
+  const { positionals } = path.at(-1)!;
+  if (args.length >= arity(positionals).min) return;
+  throw badArguments(`missing argument\nUsage: ${pathName(path)} ${positionals} [flags]`);
 }
 
 export class Session {

@@ -7,7 +7,7 @@ import { defineOfflineRun } from "./offline-run.ts";
 
 const EXIT_CODES = { warning: 1, error: 2 } as const;
 
-export const run: Run = defineOfflineRun([1, Infinity], async (session) => {
+export const run: Run = defineOfflineRun(async (session) => {
   const config = readMemberConfig(session.args, (line) => session.note(line));
   const { certificates, findings } = await checkTls(config, session.terminal.wallMs());
   const rows = certificates.map(({ flag, file, expires, names }) => [

@@ -7,7 +7,7 @@ const days = uint("days", "how long the new certificates are valid", BigInt(LEAF
 /** @param loadExtensions - returns the features of a member, whose flags `--set` accepts */
 export const initCommand = (loadExtensions: () => Promise<readonly Extension[]>): Command => ({
   name: "init",
-  positionals: "<name>=<address>...",
+  positionals: "[<name>=<address>]...",
   summary: "Writes the certificates and configuration of a secure cluster",
   notes:
     "An address is an IP address or a DNS name. If --out already has a cluster, the new members join it. --set and --unset also change its existing members, and need no arguments.",
@@ -112,7 +112,7 @@ export const certCommand: Command = {
     },
     {
       name: "check",
-      positionals: "<file | folder | -- etcd flags>",
+      positionals: "<file | folder | -- etcd flags...>",
       summary: "Explains what is wrong with a member's certificates, without starting it",
       notes:
         "It reads a configuration file, a file of ETCD_* variables, a static pod manifest, or a member's folder that is not installed yet. The exit code is 1 for warnings and 2 for errors.",

@@ -50,7 +50,7 @@ const COMPARISON_STEP: Step = {
 };
 
 export function defineInit(extensions: readonly Extension[]): Run {
-  return defineOfflineRun([0, Infinity], (session) => init(session, extensions));
+  return defineOfflineRun((session) => init(session, extensions));
 }
 
 async function init(session: Session, extensions: readonly Extension[]): Promise<void> {

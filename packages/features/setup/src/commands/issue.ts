@@ -34,7 +34,7 @@ const CERTIFICATE_FLAGS = [
   "peer",
 ];
 
-export const run: Run = defineOfflineRun([1, 1], async (session) => {
+export const run: Run = defineOfflineRun(async (session) => {
   const { args, flags } = session;
   if (args[0]!.endsWith(".csr") && existsSync(args[0]!)) {
     throw badArguments(

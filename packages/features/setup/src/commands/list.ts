@@ -7,7 +7,7 @@ import { KeyStates } from "../revocation/key-states.ts";
 import { expiryDate } from "../x509/validity.ts";
 import { defineOfflineRun, pathFlag } from "./offline-run.ts";
 
-export const run: Run = defineOfflineRun([0, 0], async (session) => {
+export const run: Run = defineOfflineRun(async (session) => {
   const cluster = new ClusterDirectory(pathFlag(session.flags, "dir"));
   const states = await KeyStates.read(cluster);
   const certificates = knownKeys(cluster)

@@ -17,21 +17,17 @@ export const MAX_DAYS = 36_500;
 
 /** Like `defineRun`, but also reports unusable files and failed system calls as user errors. */
 export function defineOfflineRun(
-  positionals: readonly [min: number, max: number],
   body: (session: Session) => Promise<number | undefined> | Promise<void>,
 ): Run {
-  return defineRun(
-    async (session) => {
-      try {
-        return (await body(session)) ?? ExitCode.Success;
-      } catch (error) {
-        if (error instanceof TlsInputError) throw invalidInput(error.message);
-        if (!(error instanceof Error && "syscall" in error)) throw error;
-        throw new CommandError(ExitCode.IO, goErrorText(error), error);
-      }
-    },
-    { positionals },
-  );
+  return defineRun(async (session) => {
+    try {
+      return (await body(session)) ?? ExitCode.Success;
+    } catch (error) {
+      if (error instanceof TlsInputError) throw invalidInput(error.message);
+      if (!(error instanceof Error && "syscall" in error)) throw error;
+      throw new CommandError(ExitCode.IO, goErrorText(error), error);
+    }
+  });
 }
 
 export function daysFlag(flags: FlagSet): number {

@@ -36,7 +36,7 @@ import {
 } from "./renew-targets.ts";
 import { stepLines } from "./steps.ts";
 
-export const run: Run = defineOfflineRun([0, Infinity], async (session) => {
+export const run: Run = defineOfflineRun(async (session) => {
   const source = caSource(session.flags, session.args);
   const cluster = source instanceof ClusterDirectory ? source : null;
   const issuers =

@@ -23,7 +23,7 @@ import { targetsOf } from "../revocation/targets.ts";
 import { findCluster } from "./ca-source.ts";
 import { defineOfflineRun } from "./offline-run.ts";
 
-export const run: Run = defineOfflineRun([1, Infinity], async (session) => {
+export const run: Run = defineOfflineRun(async (session) => {
   let directory = findCluster(session.flags, session.args.filter(existsSync));
   const known = directory && knownKeys(directory);
   const keys = targetsOf(session.args, known);

@@ -32,26 +32,23 @@ function reasonsOf({ name, drain, checks }: CatalogNode): string[] {
 function nodeCommand(
   action: (catalog: Catalog, node: string, session: Session) => Promise<string>,
 ) {
-  return defineCatalogRun(
-    async (session) => {
-      const name = session.args[0]!;
-      const catalog = await openCatalog(session);
-      const node = (await readCatalog(catalog.etcd, catalog.layout)).node(name);
-      if (node === null)
-        throw new CatalogError("NotFound", `the node ${name} is not known; see 'kvorum node list'`);
-      const result = await action(catalog, name, session);
-      // Update the listings now instead of waiting for a checker, because they must be correct when
-      // the command returns.
-      for (const instance of node.instances) await catalog.writer.reconcile(instance);
-      const plain = node.instances.filter(({ definition }) => definition === null);
-      for (const { service, id } of plain)
-        session.note(`Warning: ${service}/${id} has no definition, so it stays listed`);
-      const instances = node.instances.length - plain.length;
-      const count = instances === 1 ? "1 instance" : `${instances} instances`;
-      session.print({ node: name, result, instances }, [`${name}: ${result} (${count})`]);
-    },
-    { positionals: [1, 1] },
-  );
+  return defineCatalogRun(async (session) => {
+    const name = session.args[0]!;
+    const catalog = await openCatalog(session);
+    const node = (await readCatalog(catalog.etcd, catalog.layout)).node(name);
+    if (node === null)
+      throw new CatalogError("NotFound", `the node ${name} is not known; see 'kvorum node list'`);
+    const result = await action(catalog, name, session);
+    // Update the listings now instead of waiting for a checker, because they must be correct when
+    // the command returns.
+    for (const instance of node.instances) await catalog.writer.reconcile(instance);
+    const plain = node.instances.filter(({ definition }) => definition === null);
+    for (const { service, id } of plain)
+      session.note(`Warning: ${service}/${id} has no definition, so it stays listed`);
+    const instances = node.instances.length - plain.length;
+    const count = instances === 1 ? "1 instance" : `${instances} instances`;
+    session.print({ node: name, result, instances }, [`${name}: ${result} (${count})`]);
+  });
 }
 
 export const drain = nodeCommand(async ({ writer }, node, { flags }) => {

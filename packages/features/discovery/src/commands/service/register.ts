@@ -46,7 +46,7 @@ export const register = defineCatalogRun(
     const registration = await registry.register(service, instance, { ...options, id: name.id });
     return await runRegistered(session, registration, name, command);
   },
-  { positionals: [2, Number.POSITIVE_INFINITY], handlesInterrupt: true },
+  { handlesInterrupt: true },
 );
 
 function metadataOf(flags: FlagSet): Record<string, string> {

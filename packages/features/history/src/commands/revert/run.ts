@@ -66,7 +66,7 @@ export const run = defineRun(
       throw isCompacted ? compactedError(revert, source) : error;
     }
   },
-  { positionals: [1, 1], handlesInterrupt: true },
+  { handlesInterrupt: true },
 );
 
 function readSource({ flags, terminal }: Session): Source {
