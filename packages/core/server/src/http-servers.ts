@@ -14,7 +14,7 @@ import type { ServerConfig } from "./config/server-config.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { gatewayLimits } from "./gateway/limits.ts";
 import { GatewayWebSockets } from "./gateway/web-socket.ts";
-import type { AccessRules } from "./http/access-layer.ts";
+import { type AccessRules, COMMON_NAME_IGNORED, type DenialListener } from "./http/access-layer.ts";
 import { BrowserGuard } from "./http/browser-guard.ts";
 import { evictionReporter, HttpBuffers } from "./http/buffers/http-buffers.ts";
 import { type ProcessView, respondDebugVars } from "./http/debug-vars.ts";
@@ -38,6 +38,7 @@ import type { ServerMetrics } from "./metrics/families.ts";
 
 /** The amount by which the gRPC receive limit exceeds --max-request-bytes. */
 const REQUEST_OVERHEAD_BYTES = 512 * 1024;
+const CERTIFICATE_WARNING_INTERVAL_MS = 60_000;
 
 export interface HttpEdgesOptions {
   readonly config: Pick<
@@ -72,8 +73,9 @@ export interface HttpEdgesOptions {
   readonly peer: (request: IncomingMessage, response: ServerResponse) => boolean;
   /** Called when a gateway call finishes. Used for latency histograms. */
   readonly callEnded?: (path: string, status: number, durationMs: number) => void;
-  /** Additional checks for /readyz. */
+  /** Additional checks for /readyz and /health. */
   readonly readinessChecks?: readonly HealthCheck[];
+  readonly onDenial?: DenialListener;
   /**
    * Called when a gRPC handler throws during a gateway call, which indicates a bug. By default the
    * error is logged.
@@ -136,7 +138,21 @@ export function createHttpEdges(options: HttpEdgesOptions): HttpServers {
   routes.add("/metrics", (exchange) => metrics.respond(exchange));
   routes.add("/debug/vars", (exchange) => respondDebugVars(exchange, probe, options.process));
   if (handleGateway !== null) routes.add("/v3/", handleGateway);
-  const clientHandler = clientFrontend({ access, health, routes });
+  let nextWarningMs = -Infinity;
+  const onDenial: DenialListener = (exchange, rejection) => {
+    if (rejection.text === COMMON_NAME_IGNORED && options.clock.monotonicMs() >= nextWarningMs) {
+      nextWarningMs = options.clock.monotonicMs() + CERTIFICATE_WARNING_INTERVAL_MS;
+      log.warn("the JSON gateway rejected a client certificate", {
+        "common-name": exchange.tlsCommonName ?? "",
+        "remote-addr": exchange.remoteAddress,
+        reason: trustsGatewayCertificates
+          ? "the request comes from a browser, a proxy or a WebSocket"
+          : "--grpc-gateway-cert-auth is not set",
+      });
+    }
+    return options.onDenial?.(exchange, rejection) ?? null;
+  };
+  const clientHandler = clientFrontend({ access, health, routes, onDenial });
   const upgrade =
     gateway === null || handleGateway === null
       ? null

@@ -78,6 +78,7 @@ export function createServers(
     httpRoutes,
     buffers: startup.httpBuffers,
     readinessChecks: extensions.readinessChecks,
+    onDenial: extensions.reportDenial,
     peer: (request, response) =>
       transport.handle(request, response) || requests.handle(request, response),
   });
@@ -164,9 +165,10 @@ function createEdges(
     httpRoutes,
     buffers,
     readinessChecks = [],
+    onDenial = () => null,
   }: Pick<
     HttpEdgesOptions,
-    "registry" | "metrics" | "peer" | "httpRoutes" | "buffers" | "readinessChecks"
+    "registry" | "metrics" | "peer" | "httpRoutes" | "buffers" | "readinessChecks" | "onDenial"
   > & {
     grpc: GrpcMetrics;
   },
@@ -176,6 +178,7 @@ function createEdges(
     buffers,
     probe: memberProbe(member),
     readinessChecks,
+    onDenial,
     routes,
     registry,
     metrics,

@@ -68,6 +68,7 @@ test("the record of a change or a denial is synced before its response arrives",
     ["GET /api/v1/audit", () => send("GET", "/api/v1/audit")],
     ["defragment", () => send("POST", "/api/v1/rpc/maintenance/defragment?member=1")],
     ["foreign", () => send("PUT", "/api/v1/foreign", { origin: "http://other.test" })],
+    ["/v3/foreign", () => send("PUT", "/v3/foreign", { origin: "http://other.test" })],
     ["AuthEnable", () => enableAuth(etcd)],
     ['"key":"denied"', () => assert.rejects(etcd.get("denied"))],
     ['"claimed_user":"eve"', () => send("PUT", "/api/v1/keys/a", basic("eve", "wrong"))],
@@ -100,9 +101,15 @@ test("by default, requests are rejected while the log's directory is missing, an
   await etcd.put("accepted", "");
   await until(() => output.join("").includes("failed to write the audit log"));
   await assert.rejects(etcd.put("rejected", ""), /the audit log cannot be written/);
+  await assert.rejects(etcd.get("health"), /the audit log cannot be written/);
+  assert.equal(await etcd.get("healthy"), null);
+  for (const path of ["/health", "/readyz"])
+    assert.match(await (await fetch(url + path)).text(), /the audit log cannot be written/);
+  for (const path of ["/livez", "/health?serializable=true", "/health?exclude=audit"])
+    assert.equal((await fetch(url + path)).status, 200, path);
   fs.mkdirSync(dirname(logPath));
   await until(() => contains(logPath, "accepted") && output.join("").includes("audit log again"));
-  assert.equal((await fetch(`${url}/readyz`)).status, 200);
+  for (const path of ["/health", "/readyz"]) assert.equal((await fetch(url + path)).status, 200);
 });
 
 const UNSHARE = ["--map-root-user", "--mount"];
@@ -192,6 +199,39 @@ test("the log leaves a reserve on the member's own disk", { skip }, async (t) =>
   fs.rmSync(at("filler"));
   await until(() => contains(at("audit.log"), "low"));
 });
+
+const rotated = (day: number) => `audit-2026-01-0${day}T00-00-00.000.log`;
+
+for (const [title, flags, freeMebibytes, keptDays] of [
+  ["removes only the oldest files", ["--data-dir=data"], 13, [3]],
+  ["removes the oldest file on a dedicated disk", ["--in-memory"], 0, [2, 3]],
+  ["keeps files that would not free enough", ["--data-dir=data"], 8, [1, 2, 3]],
+  [
+    "keeps the files if the operator chose the retention",
+    ["--data-dir=data", '--audit-log-rotation-config-json={"maxbackups":10}'],
+    13,
+    [1, 2, 3],
+  ],
+] as const) {
+  test(`near a full disk, the log ${title}`, { skip }, async (t) => {
+    const days = [1, 2, 3];
+    const prepare = days.map((day) => `fallocate -l 2M ${rotated(day)}`).join(";");
+    const { put, waitFor, at } = await startOnSmallDisk(t, "size=64m", prepare, [...flags]);
+    assert.equal(await put("before"), 200);
+    const { bavail, bsize } = fs.statfsSync(at("."));
+    execFileSync("fallocate", ["-l", `${bavail * bsize - (freeMebibytes << 20)}`, at("filler")]);
+    assert.equal(await put("low"), 200);
+    const isFull = keptDays.length === days.length;
+    if (isFull) await waitFor("failed to write the audit log");
+    assert.equal(await put("later"), isFull ? 503 : 200);
+    const removals = () =>
+      fs.readFileSync(at("audit.log"), "utf8").match(/(?<="Remove","target":")[^"]+/g) ?? [];
+    await until(() => removals().length >= days.length - keptDays.length);
+    const isKept = (day: number) => fs.existsSync(at(rotated(day)));
+    assert.deepEqual(days.filter(isKept), keptDays);
+    assert.deepEqual(removals(), days.filter((day) => !isKept(day)).map(rotated));
+  });
+}
 
 test("a startup writes a Gap record unless the previous run wrote all of its records", async (t) => {
   using directory = TemporaryDirectory.create({ name: "audit" });

@@ -1,7 +1,10 @@
 /** Tests that the audit log covers the HTTP routes that make no call to the member. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { request } from "node:http";
 import { test } from "node:test";
+import { TOKEN_HEADER } from "@kvorum/feature-kit";
 import { TemporaryDirectory } from "@kvorum/testkit";
 import { basic, enableAuth, PlainClient } from "@kvorum/testkit/features";
 import { startAuditedMember, summaries } from "./testing/audited-member.ts";
@@ -87,5 +90,31 @@ test("a request without a v3 call is logged once, with its user, as the policy r
     "root GET /api/v1/audit admin OK",
     "root POST /api/v1/rpc/maintenance/defragment admin 1 NotFound",
     "alice POST /api/v1/rpc/maintenance/defragment write PermissionDenied",
+  ]);
+});
+
+test("a request that is denied for its origin or host is logged", async (t) => {
+  const { url, records } = await startAuditedMember(t, {
+    flags: ["--host-whitelist=127.0.0.1"],
+  });
+  for (const [path, headers] of [
+    ["/v3/kv/put", { origin: "http://other.test" }],
+    ["/v2/keys/a", { origin: "http://other.test" }],
+    ["/v3beta/kv/range", { host: "other.test" }],
+    ["/api/v1/keys/a", { host: "other.test" }],
+    ["/api/v1/keys/b", { origin: "http://other.test", [TOKEN_HEADER]: "none" }],
+  ] as const) {
+    const [response] = await once(
+      request(url + path, { method: "POST", headers }).end(),
+      "response",
+    );
+    response.resume();
+  }
+  assert.deepEqual(summaries(await records(), "api", "method", "http_status", "denied"), [
+    "gateway POST /v3/kv/put 403 true",
+    "v2 POST /v2/keys/a 403 true",
+    "gateway POST /v3beta/kv/range 421 true",
+    "plain-api POST /api/v1/keys/a 421 true",
+    "plain-api POST /api/v1/keys/b 421 true",
   ]);
 });

@@ -1,3 +1,4 @@
+import { basename } from "node:path";
 import { ValueError } from "@kvorum/base";
 import { addApiFeature, HTTP_AUDITOR } from "@kvorum/feature-kit";
 import { type ExtensionHost, parseRotation } from "@kvorum/server/extension";
@@ -20,7 +21,7 @@ import { Policy } from "./policy/policy.ts";
 import { PolicyFile, readHmacKey } from "./policy/policy-file.ts";
 import { auditFeature } from "./routes.ts";
 import { appliedListener } from "./sources/applied-entries.ts";
-import { httpAuditor } from "./sources/http-requests.ts";
+import { denialListener, httpAuditor } from "./sources/http-requests.ts";
 import { observeV2 } from "./sources/v2-requests.ts";
 import { observeCall } from "./sources/v3-calls.ts";
 
@@ -29,7 +30,7 @@ const metricTable = {
   records: counter("kvorum_audit_records_total", "Requests and entries that were added to the audit log."),
   dropped: counter("kvorum_audit_dropped_total", "Audit records that were discarded because the buffer was full."),
   rejected: counter("kvorum_audit_rejected_total", "Requests that --audit-mode=strict rejected."),
-  failing: gauge("kvorum_audit_write_failing", "Whether the last write to the audit log failed."),
+  failing: gauge("kvorum_audit_write_failing", "Whether the last write to the audit log failed, or strict mode rejects requests."),
   policyInvalid: gauge("kvorum_audit_policy_invalid", "Whether the policy file is invalid, so that an older policy applies."),
 };
 
@@ -43,15 +44,21 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   const policyFile = policyPath === "" ? null : new PolicyFile(policyPath, hmacKey !== null);
   const policy = (await policyFile?.readIfChanged()) ?? new Policy();
 
-  const writer = new LogWriter({
-    destination: openDestination(host, isStrict && !host.config.unsafeNoFsync),
+  let isStopping = false;
+  const onRemove = (path: string): void => {
+    log.warn("removed the oldest audit log to free disk space", { path });
+    writer.append(`,"api":"audit","method":"Remove","target":${JSON.stringify(basename(path))}`);
+    // A log that does not end with this record indicates a crash.
+    if (isStopping) note("Stop");
+  };
+  const writer: LogWriter = new LogWriter({
+    destination: openDestination(host, isStrict && !host.config.unsafeNoFsync, onRemove),
     clock,
     timers,
     memberName: host.config.name,
     maxBytes: isStrict ? STRICT_BUFFER_FACTOR * BUFFER_BYTES : BUFFER_BYTES,
     onDrop: () => metrics.dropped.increment(),
     onFailure(error) {
-      metrics.failing.set(error === null ? 0 : 1);
       if (error === null) log.info("writing the audit log again");
       else log.error("failed to write the audit log; retrying", { error: goErrorText(error) });
     },
@@ -72,6 +79,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   // Strict mode must know whether the file is writable before it admits the first request.
   if (isStrict && flags["audit-log-path"] !== "-") await writer.flush();
   host.onStop(async () => {
+    isStopping = true;
     note("Stop");
     await writer.close();
     if (writer.pendingBytes > 0)
@@ -87,12 +95,14 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
     onReject: () => metrics.rejected.increment(),
   });
   auditor.policy = policy;
+  metrics.failing.readFrom(() => Number(writer.isFailing || auditor.isUnavailable));
   host.intercept((request) =>
     request.api === "v2"
       ? observeV2(auditor, clock, request)
       : observeCall(auditor, clock, request),
   );
   host.onApplied(appliedListener(auditor, flags["audit-applied"]));
+  host.onHttpDenial(denialListener(auditor));
   host.provide(HTTP_AUDITOR, httpAuditor(auditor, clock));
   if (isStrict) {
     host.addReadinessCheck(() =>
@@ -132,7 +142,11 @@ async function endsUncleanly({ flags, log }: ExtensionHost<Flags>): Promise<bool
   }
 }
 
-function openDestination(host: ExtensionHost<Flags>, isSynced: boolean): Destination {
+function openDestination(
+  host: ExtensionHost<Flags>,
+  isSynced: boolean,
+  onRemove: (path: string) => void,
+): Destination {
   const { clock, config, flags } = host;
   const path = flags["audit-log-path"];
   if (path === "-") return openStdout(isSynced);
@@ -142,7 +156,9 @@ function openDestination(host: ExtensionHost<Flags>, isSynced: boolean): Destina
     : [config.dataDir, config.walDir || config.dataDir];
   let file: LogFile;
   try {
-    file = new LogFile({ path, rotation, clock, isSynced, memberDirectories });
+    const hasRetention = host.isSet("audit-log-rotation-config-json");
+    const removal = hasRetention ? {} : { onRemove };
+    file = new LogFile({ path, rotation, clock, isSynced, memberDirectories, ...removal });
   } catch (error) {
     throw new Error(`--audit-log-path: ${goErrorText(error)}`, { cause: error });
   }

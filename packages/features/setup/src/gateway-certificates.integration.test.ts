@@ -11,15 +11,15 @@ import { Workspace } from "./testing/workspace.ts";
 const ETCD = join(repositoryRoot, "bin/etcd");
 const IGNORED = /^400 CommonName of client/;
 
-test("--grpc-gateway-cert-auth accepts a certificate, except from a browser or a proxy", async () => {
+test("a new cluster's gateway accepts a certificate, and audits its rejection of a browser or a proxy", async () => {
   using space = new Workspace(Date.now());
-  await space.init("--local", "a");
+  await space.init("--local", "a", "--set", "audit-log-path=audit.log");
   await space.cert("issue", "app");
   const ports = await freePorts(3);
   const config = space
     .read("a/etcd.conf.yml")
     .replace(/:(123\d\d)/g, (_, port) => `:${ports[port - 12_379]}`);
-  writeFileSync(space.path("a/etcd.conf.yml"), `${config}grpc-gateway-cert-auth: true\n`);
+  writeFileSync(space.path("a/etcd.conf.yml"), config);
   const send = async (
     headers = {},
     { user = "admin/root", path = "kv/put", method = "POST" } = {},
@@ -52,6 +52,16 @@ test("--grpc-gateway-cert-auth accepts a certificate, except from a browser or a
       "sec-websocket-key": Buffer.alloc(16).toString("base64"),
     };
     assert.match(await send(webSocket, { path: "watch", method: "GET" }), IGNORED);
+    // A response waits for its record for at most a second.
+    const rejections = () => space.read("a/audit.log").match(/.*"http_status":400.*\n/g) ?? [];
+    await until(() => rejections().length === 9);
+    for (const line of rejections())
+      assert.partialDeepStrictEqual(JSON.parse(line), {
+        user: "root",
+        api: "gateway",
+        denied: true,
+      });
+    await until(() => member.output.includes("gateway rejected a client certificate"));
   } finally {
     await member.kill();
   }

@@ -32,6 +32,7 @@ import {
 } from "../calls/local-call.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import { GatewayCall } from "../gateway/gateway-call.ts";
+import type { DenialListener } from "../http/access-layer.ts";
 import type { HttpBuffers } from "../http/buffers/http-buffers.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { HealthCheck } from "../http/health.ts";
@@ -52,7 +53,7 @@ import { interceptRoutes, observeProposal } from "./intercepted-calls.ts";
 import { interceptHandler } from "./intercepted-exchange.ts";
 import { Interception, InterceptorChain } from "./interceptor-chain.ts";
 import { type LocalCaller, ReplicaView } from "./replica-view.ts";
-import { admitCaller } from "./route-access.ts";
+import { callerRejection } from "./route-access.ts";
 import { settingsOf } from "./settings.ts";
 import type { SharedKey } from "./shared-key.ts";
 import { StatusExchange } from "./status-exchange.ts";
@@ -85,10 +86,11 @@ type Registration = (member: GrpcMember, routes: GrpcRoutes) => void;
 
 export class ExtensionRuntime {
   readonly status: StatusExchange = new StatusExchange();
-  /** The checks that extensions add to /readyz. */
+  /** The checks that extensions add to /readyz and /health. */
   readonly readinessChecks: HealthCheck[] = [];
   readonly #options: ExtensionRuntimeOptions;
   readonly #chain = new InterceptorChain();
+  readonly #denialListeners: DenialListener[] = [];
   readonly #supervisors: Supervisor[] = [];
   readonly #startupChecks: (() => Promise<string | null>)[] = [];
   /** Registrations that are deferred until the member is open. */
@@ -177,6 +179,11 @@ export class ExtensionRuntime {
     return interceptHandler(this.#chain, api, handler, principalOf);
   }
 
+  readonly reportDenial: DenialListener = (exchange, rejection) => {
+    const holds = this.#denialListeners.flatMap((listener) => listener(exchange, rejection) ?? []);
+    return holds.length === 0 ? null : Promise.all(holds);
+  };
+
   /** Runs a maintenance method for the `maintainMember` of a peer. */
   async maintainForPeer(
     { method, body, caller }: MaintenanceRequest,
@@ -258,10 +265,14 @@ export class ExtensionRuntime {
       serveHttp: (pattern, handler, { access = "root", ...options } = {}) => {
         const { clientCertAuth } = settings.config.clientTls;
         const admitted: ExtensionHttpHandler = async (exchange, path, query) => {
-          const isAdmitted =
-            access === "anyone" ||
-            (await admitCaller(exchange, access, attached().replica, clientCertAuth));
-          if (isAdmitted) await handler(exchange, path, query);
+          const rejection =
+            access === "anyone"
+              ? null
+              : await callerRejection(exchange, access, attached().replica, clientCertAuth);
+          if (rejection === null) return await handler(exchange, path, query);
+          if (rejection.status === 401) exchange.setHeader("WWW-Authenticate", "Bearer");
+          if (rejection.status !== 503) await this.reportDenial(exchange, rejection);
+          plainError(exchange, rejection.status, rejection.text);
         };
         httpRoutes.add(pattern, guardHandler(admitted, pattern, supervisor), options);
       },
@@ -274,6 +285,7 @@ export class ExtensionRuntime {
           stopping,
         }),
       addReadinessCheck: (run) => void this.readinessChecks.push({ name, run }),
+      onHttpDenial: (listener) => void this.#denialListeners.push(listener),
       intercept: (interceptor, { needsPhases = false, isActive } = {}) => {
         this.#needsPhases ||= needsPhases;
         assert(this.#attached === null, `extension ${name} added an interceptor after startup`);

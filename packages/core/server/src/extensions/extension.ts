@@ -18,6 +18,7 @@ import type { FindClusterDependencies } from "../cluster/first-start.ts";
 import type { FlagTable, FlagValues } from "../config/flags.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import type { ServerUrl } from "../config/server-url.ts";
+import type { DenialListener } from "../http/access-layer.ts";
 import type { HttpBuffers } from "../http/buffers/http-buffers.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { RouteOptions } from "../http/route-table.ts";
@@ -137,8 +138,13 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
     options?: { readonly needsPhases?: boolean; readonly isActive?: () => boolean },
   ): void;
   /**
-   * Adds a check with the extension's name to `/readyz`. `check` returns null if it passes, or the
-   * reason for the failure.
+   * Registers a listener for the requests on the client listeners that are denied before they reach
+   * an API or a handler. The listener must not throw.
+   */
+  onHttpDenial(listener: DenialListener): void;
+  /**
+   * Adds a check with the extension's name to `/readyz`, and to `/health` unless it is serializable.
+   * `check` returns null if it passes, or the reason for the failure.
    */
   addReadinessCheck(check: () => string | null): void;
   /**

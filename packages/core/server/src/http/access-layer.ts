@@ -7,8 +7,6 @@
 import { gatewayCertificateUser } from "../auth/identity.ts";
 import type { BrowserGuard, BrowserRequest, Rejection } from "./browser-guard.ts";
 import type { HttpExchange } from "./exchange.ts";
-import { plainError } from "./plain-response.ts";
-import type { RouteOptions } from "./route-table.ts";
 
 export interface AccessRules {
   /** Allowed Host header values on plaintext connections. `*` or an empty list allows all. */
@@ -24,6 +22,15 @@ export interface AccessRules {
   readonly trustsGatewayCertificates?: boolean;
   readonly isAuthEnabled: () => boolean;
 }
+
+/**
+ * Receives a request that is denied before it reaches an API, so that no interceptor sees it. The
+ * response waits for the returned promise, which must resolve soon.
+ */
+export type DenialListener = (
+  exchange: HttpExchange,
+  rejection: Rejection,
+) => Promise<unknown> | null;
 
 const GATEWAY_PREFIX = "/v3/";
 const OLD_GATEWAY_PREFIX = "/v3beta/";
@@ -80,26 +87,20 @@ export function browserDenial(
   return MONITORING_PATHS.has(path) ? null : rules.browsers.denial(request, needsLogin);
 }
 
-const COMMON_NAME_IGNORED =
+export const COMMON_NAME_IGNORED =
   "CommonName of client sending a request against gateway will be ignored and not used as expected";
 
-/**
- * Applies the access rules. If they reject the request, sends the error response and returns false.
- */
-export function admit(
+/** Returns why the host whitelist or the gateway's certificate rule rejects a request, or null. */
+export function exchangeDenial(
   exchange: HttpExchange,
   path: string,
   rules: AccessRules,
-  reject?: RouteOptions["reject"],
-): boolean {
+): Rejection | null {
   const { isSecure } = exchange;
   const user = gatewayCertificateUser(exchange, rules.trustsGatewayCertificates ?? false);
   const tlsCommonName = user === null ? exchange.tlsCommonName : null;
   const host = exchange.header("host") ?? "";
-  const rejection = accessDenial({ isSecure, host, tlsCommonName }, path, rules);
-  if (rejection?.status === 421 && reject !== undefined) reject(exchange, "host");
-  else if (rejection !== null) plainError(exchange, rejection.status, rejection.text);
-  return rejection === null;
+  return accessDenial({ isSecure, host, tlsCommonName }, path, rules);
 }
 
 /** A Host header without its port. */

@@ -5,11 +5,13 @@ import type { Duplex } from "node:stream";
 import {
   type AccessRules,
   accessDenial,
-  admit,
   browserDenial,
   currentPath,
+  type DenialListener,
+  exchangeDenial,
   setCorsHeaders,
 } from "./access-layer.ts";
+import type { Rejection } from "./browser-guard.ts";
 import type { HttpExchange } from "./exchange.ts";
 import type { HealthEndpoints } from "./health.ts";
 import type { MemberProbe } from "./member-probe.ts";
@@ -17,7 +19,7 @@ import type { MetricsEndpoint } from "./metrics-endpoint.ts";
 import { isSecured, peerCommonName } from "./node-exchange.ts";
 import { badRequest, notFound, plainError, redirect } from "./plain-response.ts";
 import { cleanPath, parseTarget, type RequestPath } from "./request-path.ts";
-import type { RouteHandler, RouteTable } from "./route-table.ts";
+import type { RouteHandler, RouteOptions, RouteTable } from "./route-table.ts";
 import { respondVersion } from "./version-response.ts";
 
 export type HttpHandler = (exchange: HttpExchange) => void;
@@ -26,17 +28,30 @@ export interface ClientFrontendOptions {
   readonly access: AccessRules;
   readonly health: HealthEndpoints;
   readonly routes: RouteTable;
+  readonly onDenial: DenialListener;
 }
 
 /** The handler of client listeners. */
-export function clientFrontend({ access, health, routes }: ClientFrontendOptions): HttpHandler {
+export function clientFrontend(options: ClientFrontendOptions): HttpHandler {
+  const { access, health, routes, onDenial } = options;
+  const deny = (exchange: HttpExchange, rejection: Rejection, reject?: RouteOptions["reject"]) => {
+    const respond = (): void => {
+      if (rejection.status === 421 && reject !== undefined) reject(exchange, "host");
+      else plainError(exchange, rejection.status, rejection.text);
+    };
+    const hold = onDenial(exchange, rejection);
+    if (hold === null) return respond();
+    exchange.respondsAfterHalfClose = true;
+    void hold.then(respond);
+  };
   return (exchange) => {
     const target = targetOf(exchange, routes);
     if (target === null) return;
     const { query } = target;
     const path = currentPath(target.path);
     const route = routes.find(path);
-    if (!admit(exchange, path, access, route?.reject)) return;
+    const rejection = exchangeDenial(exchange, path, access);
+    if (rejection !== null) return deny(exchange, rejection, route?.reject);
     if (route?.isRaw === true) {
       route.handler(exchange, path, query);
       return;
@@ -48,7 +63,7 @@ export function clientFrontend({ access, health, routes }: ClientFrontendOptions
     else if (route !== undefined) {
       const denial = browserDenial(exchange, path, access);
       if (denial === null) route.handler(exchange, path, query);
-      else plainError(exchange, denial.status, denial.text);
+      else deny(exchange, denial);
     } else if (routes.lacksTrailingSlash(path)) redirect(exchange, `${path}/`, query);
     else if (!health.handle(exchange, path, query)) notFound(exchange);
   };

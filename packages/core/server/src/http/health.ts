@@ -64,6 +64,7 @@ export class HealthEndpoints {
   readonly #probe: MemberProbe;
   readonly #metrics: HealthMetrics;
   readonly #readyzChecks: readonly HealthCheck[];
+  readonly #extraChecks: readonly HealthCheck[];
 
   constructor(
     probe: MemberProbe,
@@ -71,6 +72,7 @@ export class HealthEndpoints {
     extraReadyz: readonly HealthCheck[] = [],
   ) {
     this.#readyzChecks = [...readyzChecks, ...extraReadyz];
+    this.#extraChecks = extraReadyz;
     this.#probe = probe;
     this.#metrics = metrics;
   }
@@ -152,6 +154,11 @@ export class HealthEndpoints {
     if (!isSerializable && !probe.hasLeader()) return "RAFT NO LEADER";
     if (!isSerializable && probe.isDiskStalled() && !excluded.includes(DISK_STALLED))
       return DISK_STALLED;
+    // Liveness probes are serializable, and a restart does not repair what these checks report.
+    for (const { name, run } of isSerializable ? [] : this.#extraChecks) {
+      const reason = excluded.includes(name) ? null : await run(probe);
+      if (reason !== null) return reason;
+    }
     const failure = await readFailure(probe, isSerializable ? "serializable" : "linearizable");
     return failure === null ? null : `RANGE ERROR:${failure}`;
   }

@@ -1,7 +1,7 @@
 /** The audit log's file. A full disk makes writes fail, but never prevents startup. */
 
 import { existsSync } from "node:fs";
-import { open, stat, statfs } from "node:fs/promises";
+import { lstat, open, rm, stat, statfs } from "node:fs/promises";
 import { dirname, resolve, sep } from "node:path";
 import type { Clock } from "@kvorum/base";
 import { NodeFileSystem, spoolReserveBytes, syncParent } from "@kvorum/storage";
@@ -13,6 +13,11 @@ const FILE_MODE = 0o600;
 const NEWLINE = 0x0a;
 /** Unlike a wrong path, these errors can go away without a restart. */
 const TRANSIENT_CODES = ["ENOSPC", "EDQUOT", "EIO"];
+const STAT_BLOCK_BYTES = 512;
+/** The free space that the log keeps on a disk that it does not share with the member. */
+const MIN_FREE_BYTES = 1 << 20;
+/** How long a file system such as ZFS or Btrfs may take to report the space of a removed file. */
+const RELEASE_DELAY_MS = 30_000;
 
 export interface LogFileOptions {
   readonly path: string;
@@ -21,12 +26,16 @@ export interface LogFileOptions {
   readonly isSynced: boolean;
   /** The log never fills up a disk that holds one of these directories. */
   readonly memberDirectories: readonly string[];
+  /** If set, the oldest rotated files are removed when the disk is nearly full, and reported here. */
+  readonly onRemove?: (path: string) => void;
 }
 
 export class LogFile implements Destination {
   readonly #options: LogFileOptions;
   #file: RotatingFile | null = null;
   #hasWritten = false;
+  /** Space that was freed but is not reported yet. It must not cause further removals. */
+  #unreleased = { bytes: 0, untilMs: 0 };
 
   /** @throws the system error if the path is unusable. */
   constructor(options: LogFileOptions) {
@@ -42,7 +51,7 @@ export class LogFile implements Destination {
 
   async append(bytes: Uint8Array, startsLine: boolean): Promise<number> {
     const file = this.#open();
-    await this.#requireSpace(bytes.length);
+    await this.#requireSpace(file, bytes.length);
     // A crash or a full disk may have left a partial record. Terminate that line, so that the next
     // record starts on a new line.
     if (!this.#hasWritten && (await endsMidLine(this.#options.path))) {
@@ -75,20 +84,62 @@ export class LogFile implements Destination {
   }
 
   /** The member stops if it cannot write to its own disk, so the log leaves it a reserve. */
-  async #requireSpace(sizeBytes: number): Promise<void> {
+  async #requireSpace(file: RotatingFile, sizeBytes: number): Promise<void> {
     const directory = dirname(this.#options.path);
     const { bavail, blocks, bsize } = await statfs(directory);
     const reserveBytes = spoolReserveBytes(blocks * bsize);
-    if (bavail * bsize - sizeBytes >= reserveBytes) return;
+    const spareBytes = bavail * bsize - sizeBytes;
+    if (spareBytes >= reserveBytes) return;
+    // If the log was removed to free space, this lets the next attempt succeed.
+    await file.releaseIfMoved();
+    const isShared = await this.#isOnMemberDisk(directory);
+    const missingBytes = (isShared ? reserveBytes : MIN_FREE_BYTES) - spareBytes;
+    // Some network file systems report no size.
+    if (missingBytes <= 0 || (blocks === 0 && !isShared)) return;
+    if (await this.#free(file, missingBytes, bavail * bsize)) return;
+    if (!isShared) return;
+    throw new Error(
+      `${directory} is on the member's disk, which has less than ${reserveBytes >> 20} MiB free`,
+    );
+  }
+
+  async #isOnMemberDisk(directory: string): Promise<boolean> {
     const { dev } = await stat(directory);
     for (const memberDirectory of this.#options.memberDirectories) {
-      if ((await unlessMissing(stat(memberDirectory)))?.dev !== dev) continue;
-      // If the log was removed to free space, this lets the next attempt succeed.
-      await this.#file?.releaseIfMoved();
-      throw new Error(
-        `${directory} is on the member's disk, which has less than ${reserveBytes >> 20} MiB free`,
-      );
+      if ((await unlessMissing(stat(memberDirectory)))?.dev === dev) return true;
     }
+    return false;
+  }
+
+  /** Removes the oldest rotated files and returns true, unless all of them would not free enough. */
+  async #free(file: RotatingFile, missingBytes: number, freeBytes: number): Promise<boolean> {
+    const { clock, onRemove, path } = this.#options;
+    if (onRemove === undefined) return false;
+    const { bytes, untilMs } = this.#unreleased;
+    if (clock.monotonicMs() < untilMs && missingBytes <= bytes) return true;
+    await file.settled();
+    const chosen: string[] = [];
+    let chosenBytes = 0;
+    for (const rotated of (await this.rotatedPaths()).reverse()) {
+      const stats = await unlessMissing(lstat(rotated));
+      // Removing a link frees nothing.
+      if (stats?.isFile() !== true || stats.nlink > 1) continue;
+      chosen.push(rotated);
+      chosenBytes += stats.blocks * STAT_BLOCK_BYTES;
+      if (chosenBytes >= missingBytes) break;
+    }
+    if (chosenBytes < missingBytes) return false;
+    for (const rotated of chosen) {
+      await rm(rotated, { force: true });
+      onRemove(rotated);
+    }
+    const { bavail, bsize } = await statfs(dirname(path));
+    const isReleased = bavail * bsize - freeBytes >= chosenBytes / 2;
+    this.#unreleased = {
+      bytes: isReleased ? 0 : chosenBytes,
+      untilMs: clock.monotonicMs() + RELEASE_DELAY_MS,
+    };
+    return true;
   }
 }
 

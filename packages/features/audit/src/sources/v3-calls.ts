@@ -97,8 +97,11 @@ class CallObserver implements RequestObserver {
     // of a password.
     if (event.verb === "write") event.bytes = message.length;
     this.#isSelected = event.claimedUser !== "" || this.#auditor.policy.selects(event);
-    this.#isRejected = this.#auditor.rejects(event);
-    if (this.#isRejected) this.#request.reject(GrpcStatus.Unavailable, UNAVAILABLE_MESSAGE);
+    const failsProbe = this.#auditor.isUnavailable && isProbe(event, message);
+    this.#isRejected = failsProbe || this.#auditor.rejects(event);
+    // After Unavailable, etcdctl would retry its probe a hundred times.
+    const status = failsProbe ? GrpcStatus.FailedPrecondition : GrpcStatus.Unavailable;
+    if (this.#isRejected) this.#request.reject(status, UNAVAILABLE_MESSAGE);
   }
 
   proposalSettled({ index, revision, summary, error }: SettledProposal): void {
@@ -135,6 +138,15 @@ class CallObserver implements RequestObserver {
   responseHold(): Promise<void> | null {
     return this.#mayHold ? this.#auditor.responseHold(this.#event) : null;
   }
+}
+
+/**
+ * Whether this is the read of `etcdctl endpoint health`. It fails while writes are rejected, so that
+ * every release of etcdctl reports the member as unhealthy.
+ */
+function isProbe({ api, method, key, rangeEnd }: AuditEvent, message: Uint8Array): boolean {
+  if (api !== "grpc" || method !== "Range" || key !== "health" || rangeEnd !== "") return false;
+  return !pb.decodeRangeRequest(message).serializable;
 }
 
 /** Logs one record for each watcher of a stream, when the server accepts or rejects it. */

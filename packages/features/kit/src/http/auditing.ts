@@ -47,7 +47,7 @@ export async function auditRequest<Reply extends { readonly status: number } | n
 
 /** The interceptors have already logged a denial that comes from a call to the member. */
 function isHttpDenial({ status, options }: Problem): boolean {
-  return (status === 401 || status === 403) && options.isFromCall !== true;
+  return [401, 403, 421].includes(status) && options.isFromCall !== true;
 }
 
 export async function principalOf(

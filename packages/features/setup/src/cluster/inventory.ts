@@ -18,6 +18,8 @@ export interface Inventory {
   /** Whether all members run in their folders on this host. */
   readonly isLocal: boolean;
   readonly isForKubernetes: boolean;
+  /** Absent in the clusters of older releases, whose gateway must not start to trust a proxy. */
+  readonly hasGatewayCertAuth?: boolean;
   /** Empty if backups are off. */
   readonly backupUrl: string;
   /** The other settings that all members share, by key. See shared-settings.ts. */

@@ -47,6 +47,10 @@ export function withChosenSettings(inventory: Inventory, chosen: Settings): Inve
 
 /** Returns what init writes unless the operator chose otherwise, in groups with their comments. */
 export function defaultSections({ inventory, member }: MemberLocation): [string, Settings][] {
+  const gateway: [string, Settings] = [
+    "The JSON gateway identifies a user by the certificate, as the other APIs do.",
+    { "grpc-gateway-cert-auth": true },
+  ];
   return [
     [
       "Serves /metrics and /health without a certificate, and no keys.",
@@ -67,6 +71,7 @@ export function defaultSections({ inventory, member }: MemberLocation): [string,
         ],
     ["Clients stay logged in through restarts and failovers.", { "auth-token-sharing": true }],
     ["The console and the plain HTTP API.", { "enable-plain-api": true }],
+    ...(inventory.hasGatewayCertAuth === true ? [gateway] : []),
   ];
 }
 

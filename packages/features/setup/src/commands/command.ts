@@ -66,7 +66,7 @@ export const certCommand: Command = {
         text("out", "the folder to write, instead of DIR/clients/NAME, or ./NAME with --ca-cert"),
         text("prefix", "the keys that the role may read and write, instead of NAME/"),
         text("common-name", "the user that the certificate authenticates, instead of NAME"),
-        bool("no-common-name", "authenticate no user, as the JSON gateway requires by default"),
+        bool("no-common-name", "authenticate no user, for a client that logs in with a password"),
         bool("pkcs12", "also write a PKCS #12 file, for a browser or Java"),
         list("san", "issue a server's certificate for these names or addresses, with no user"),
         bool("peer", "sign with the peer CA of --dir; requires --san"),

@@ -18,6 +18,7 @@ export function newInventory(flags: FlagSet): Inventory {
     id: randomBytes(4).toString("hex"),
     isLocal,
     isForKubernetes: flags.bool("kubernetes"),
+    hasGatewayCertAuth: true,
     backupUrl: "",
     settings: {},
     alternativeNames: [],

@@ -12,6 +12,18 @@ const configOf = (space: Workspace, name: string) => parse(space.read(`${name}/e
 const append = (space: Workspace, name: string, lines: string) =>
   appendFileSync(space.path(`${name}/etcd.conf.yml`), `${lines}\n`);
 
+test("the gateway trusts certificates in a new cluster, but not in one from an older release", async () => {
+  using space = new Workspace();
+  await space.init(...HOSTS);
+  await space.init("c=10.0.0.3");
+  assert.equal(configOf(space, "c")["grpc-gateway-cert-auth"], true);
+  for (const name of ["cluster.json", "a/etcd.conf.yml", "b/etcd.conf.yml", "c/etcd.conf.yml"])
+    writeFileSync(space.path(name), space.read(name).replace(/.*gateway-?cert-?auth.*\n/i, ""));
+  await space.init("d=10.0.0.4", ...sets("enable-catalog"));
+  for (const name of ["a", "d"])
+    assert.equal(configOf(space, name)["grpc-gateway-cert-auth"], undefined);
+});
+
 test("current and later members get a setting, until it is unset", async () => {
   using space = new Workspace();
   await space.init(
