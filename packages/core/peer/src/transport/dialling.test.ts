@@ -62,7 +62,7 @@ test("StreamDialer retries a rejected stream after 100 ms, and never sooner", as
     assert.equal(peer.count(MESSAGE_STREAM), attempts);
     time.advance(1);
   }
-  assert.equal(a.logger.count("does not know this member"), 2, "does not log every attempt");
+  assert.equal(a.logger.count("does not know this member"), 1, "does not log every attempt");
 });
 
 test("StreamDialer logs why a peer rejects a stream, and when the peer is too old", async (t) => {

@@ -132,14 +132,18 @@ export function rejectionOf(
 ): string {
   const text = response.text.trim().slice(0, 200);
   const fields = { "remote-peer-id": idText(peerId), error: text };
+  const isDue = (reason: string): boolean =>
+    response.status === 412 &&
+    text === reason &&
+    context.rejections.isDue(peerId, `message ${reason}`);
   if (reportsRemoval(response)) {
     context.logger.error("the member has been permanently removed from the cluster", fields);
-  } else if (response.status === 412 && text === INCOMPATIBLE_VERSION) {
+  } else if (isDue(INCOMPATIBLE_VERSION)) {
     context.logger.error(
       "request sent was ignored by remote peer due to server version incompatibility",
       fields,
     );
-  } else if (response.status === 412 && text === CLUSTER_ID_MISMATCH) {
+  } else if (isDue(CLUSTER_ID_MISMATCH)) {
     context.logger.error("request sent was ignored by remote peer due to cluster ID mismatch", {
       ...fields,
       "local-member-cluster-id": context.identity.clusterText,

@@ -429,6 +429,17 @@ test("a member of another restore is rejected, unless it was removed or has lost
   assert.equal(await statusOf("b"), 410);
 });
 
+test("a repeated rejection of a cluster or restore ID is logged once", async (t) => {
+  const member = await start(t);
+  member.receiver.restoreId = () => "a";
+  for (const headers of [{ "X-Kvorum-Restore": "b" }, { "X-Etcd-Cluster-ID": "bad" }]) {
+    for (let i = 0; i < 3; i++)
+      assert.equal((await sendRequest(member, STREAM, { headers })).status, 412);
+  }
+  assert.equal(member.logger.count("another restore"), 1);
+  assert.equal(member.logger.count("cluster ID mismatch"), 1);
+});
+
 test("neither a message nor a snapshot of another restore reaches the member", async (t) => {
   const member = await start(t);
   member.receiver.restoreId = () => "a";

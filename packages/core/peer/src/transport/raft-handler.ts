@@ -103,12 +103,14 @@ export class RaftHandler {
       "remote-peer-cluster-id": headerOf(request, "x-etcd-cluster-id") ?? "",
       "remote-peer-id": headerOf(request, "x-server-from") ?? "",
     };
-    this.#context.logger.warn(
-      verdict === CLUSTER_ID_MISMATCH
-        ? "request cluster ID mismatch"
-        : "failed version compatibility check",
-      fields,
-    );
+    if (this.#context.rejections.isDue(parseId(fields["remote-peer-id"]), verdict)) {
+      this.#context.logger.warn(
+        verdict === CLUSTER_ID_MISMATCH
+          ? "request cluster ID mismatch"
+          : "failed version compatibility check",
+        fields,
+      );
+    }
     rejectBody(request, response, { status: 412, text: verdict, timers: this.#context.timers });
     return false;
   }
@@ -120,11 +122,13 @@ export class RaftHandler {
     if (id === null || receiver.isRemoved(id)) return true;
     this.#context.setRestoreIdOf(id, headerOf(request, RESTORE_HEADER.toLowerCase()));
     if (!this.#context.isOfOtherRestore(id)) return true;
-    logger.warn("rejected a member of another restore of the same backup", {
-      "local-member-id": identity.localText,
-      "remote-peer-id": idText(id),
-      hint: "replace the members of the restore that you do not want to keep",
-    });
+    if (this.#context.rejections.isDue(id, "restore")) {
+      logger.warn("rejected a member of another restore of the same backup", {
+        "local-member-id": identity.localText,
+        "remote-peer-id": idText(id),
+        hint: "replace the members of the restore that you do not want to keep",
+      });
+    }
     rejectBody(request, response, { status: 412, text: CLUSTER_ID_MISMATCH, timers });
     return false;
   }
@@ -163,21 +167,25 @@ export class RaftHandler {
     const peer = this.#directory.peer(id);
     if (peer === null) {
       this.#learn(request, id);
-      logger.warn("failed to find remote peer in cluster", {
-        "local-member-id": identity.localText,
-        "remote-peer-id-from": idText(id),
-      });
+      if (this.#context.rejections.isDue(id, "unknown sender")) {
+        logger.warn("failed to find remote peer in cluster", {
+          "local-member-id": identity.localText,
+          "remote-peer-id-from": idText(id),
+        });
+      }
       plainText(response, 404, "error sender not found");
       return;
     }
     const to = headerOf(request, "x-raft-to") ?? "";
     if (to !== identity.localText) {
-      logger.warn("ignored streaming request; ID mismatch", {
-        "local-member-id": identity.localText,
-        "remote-peer-id-stream-handler": identity.localText,
-        "remote-peer-id-from": idText(id),
-        "requested-member-id": to,
-      });
+      if (this.#context.rejections.isDue(id, "recipient")) {
+        logger.warn("ignored streaming request; ID mismatch", {
+          "local-member-id": identity.localText,
+          "remote-peer-id-stream-handler": identity.localText,
+          "remote-peer-id-from": idText(id),
+          "requested-member-id": to,
+        });
+      }
       plainText(response, 412, "to field mismatch");
       return;
     }

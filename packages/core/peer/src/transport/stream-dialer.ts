@@ -31,9 +31,6 @@ import { ResponseReader, type ResponseSink } from "./stream-response.ts";
 import type { TransportContext } from "./transport-context.ts";
 import type { PeerUrl, UrlRotation } from "./url-rotation.ts";
 
-/** Identical rejections recur every 100 ms, so only one line is logged per this many rejections. */
-const REJECTIONS_PER_LINE = 100;
-
 /** The first attempts after losing a stream use `redialPaceMs` divided by this factor. */
 const QUICK_REDIAL_FACTOR = 10;
 
@@ -68,8 +65,6 @@ export class StreamDialer implements ResponseSink {
   #timer: TimerHandle | null = null;
   /** The status and body of a response that did not open a stream. */
   #rejection: { readonly status: number; text: string } | null = null;
-  #lastRejection = "";
-  #rejectionsCount = 0;
   #isStopped = false;
 
   constructor(context: TransportContext, options: StreamDialerOptions) {
@@ -154,8 +149,6 @@ export class StreamDialer implements ResponseSink {
       this.#kind === "message"
         ? new MessageDecoder(maxBytes)
         : new AppendDecoder({ from: this.#peerId, to: localId, maxBytes });
-    this.#rejectionsCount = 0;
-    this.#lastRejection = "";
     this.#context.logger.info(
       "established TCP streaming connection with remote peer",
       this.#fields(),
@@ -337,11 +330,8 @@ export class StreamDialer implements ResponseSink {
   }
 
   #logRejection(status: number, text: string): void {
-    const rejection = `${status} ${text}`;
-    if (rejection !== this.#lastRejection) this.#rejectionsCount = 0;
-    this.#lastRejection = rejection;
-    if (this.#rejectionsCount++ % REJECTIONS_PER_LINE !== 0) return;
-    const { logger, identity } = this.#context;
+    const { logger, identity, rejections } = this.#context;
+    if (!rejections.isDue(this.#peerId, `stream ${status} ${text}`)) return;
     const fields = { ...this.#fields(), status, error: text };
     if (status === 412 && text === INCOMPATIBLE_VERSION) {
       logger.warn(

@@ -13,6 +13,7 @@ import { type TransportLimits, transportLimits } from "../limits.ts";
 import { RESTORE_HEADER } from "../requests/kvorum-header.ts";
 import type { PeerReceiver } from "../transport-port.ts";
 import { type Identity, idText, requestHeaders } from "./identity.ts";
+import { RejectionLog } from "./rejection-log.ts";
 import type { HttpTransportOptions, PeerLogger, PeerObserver } from "./transport-options.ts";
 
 const SILENT: PeerObserver = {
@@ -37,6 +38,7 @@ export class TransportContext {
   readonly names: CachingResolver;
   readonly localAddress: string | null;
   readonly logger: PeerLogger;
+  readonly rejections: RejectionLog;
   readonly observer: PeerObserver;
   readonly limits: TransportLimits;
   readonly dialTimeoutMs: number;
@@ -68,6 +70,7 @@ export class TransportContext {
     this.localAddress = options.localAddress ?? null;
     this.names = options.names ?? new CachingResolver(options);
     this.logger = options.logger;
+    this.rejections = new RejectionLog(options.clock);
     this.observer = options.observer ?? SILENT;
     this.limits = transportLimits(options.limits ?? {});
     this.dialTimeoutMs = this.limits.dialTimeoutMs + options.electionTimeoutMs;
