@@ -1,11 +1,14 @@
 import { formatSize } from "@kvorum/base";
 import { databaseSizeFields } from "@kvorum/member";
+import { RequestError } from "@kvorum/proto";
+import { StorageError } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import type { GrpcMember } from "./member/grpc-member.ts";
 
 /**
  * Implements --bootstrap-defrag-threshold-megabytes: defragments the store if it contains at least
- * `thresholdMegabytes` of free space. A threshold of 0 disables defragmentation at startup.
+ * `thresholdMegabytes` of free space. A threshold of 0 disables defragmentation at startup. A
+ * failed defragmentation leaves the store as it was, so the startup continues.
  */
 export async function defragmentAtBootstrap(
   member: GrpcMember,
@@ -15,7 +18,12 @@ export async function defragmentAtBootstrap(
   const { backend } = member.disk;
   const thresholdBytes = thresholdMegabytes * 2 ** 20;
   if (backend.sizeBytes - backend.sizeInUseBytes >= thresholdBytes) {
-    await member.defragment();
+    try {
+      await member.defragment();
+    } catch (error) {
+      if (!(error instanceof RequestError || error instanceof StorageError)) throw error;
+      logger.warn("starting without defragmentation", { error: error.message });
+    }
     return;
   }
   logger.info("Skipping defragmentation", {
