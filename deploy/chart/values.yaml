@@ -94,6 +94,8 @@ restore:
   index: 0
   time: ""
   keepRevisions: false
+  # Also undoes later revocations of public keys, and later lock handovers.
+  exact: false
   # A secret whose key `identity` is the age private key of an encrypted archive.
   ageIdentitySecret: ""
 

@@ -44,6 +44,9 @@ so they cannot start from different states. It does nothing once the cluster exi
     {{- if $restore.keepRevisions }}
     - --keep-revisions
     {{- end }}
+    {{- if $restore.exact }}
+    - --exact
+    {{- end }}
     {{- if $restore.ageIdentitySecret }}
     - --backup-age-identity-file=/etc/etcd/age/identity
     {{- end }}

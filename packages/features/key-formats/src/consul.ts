@@ -32,7 +32,7 @@ export function splitHeader(key: string, stored = ""): ConsulValue {
 }
 
 /** Returns the value to store. */
-function joinHeader(key: string, { value, flags, lockIndex, session }: ConsulValue): string {
+export function joinHeader(key: string, { value, flags, lockIndex, session }: ConsulValue): string {
   const isPlain = flags === "0" && lockIndex === 0 && session === "" && !value.startsWith(MARKER);
   if (isPlain || !key.startsWith(CONSUL_PREFIX)) return value;
   return `${MARKER}${JSON.stringify({ flags, lockIndex, session })}\n${value}`;

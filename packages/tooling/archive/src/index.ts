@@ -95,6 +95,7 @@ export { anchorOf, hashPassword, redact } from "./format/redaction.ts";
 export { encodeSegment, entriesOf, segmentBytes } from "./format/segment.ts";
 export { encodeV2File, loadV2File } from "./format/v2-file.ts";
 export { CLOCK_TOLERANCE_MS } from "./limits.ts";
+export { type HistoryObserver, logsFrom, observeLog } from "./replay/later-history.ts";
 export { OfflineStore } from "./replay/offline-store.ts";
 export { applySegments, loadFull, type ReplayContext, replayTo } from "./replay/replay.ts";
 export { differences, type LoadState, type ReplayState } from "./replay/replay-state.ts";

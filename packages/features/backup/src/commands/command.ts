@@ -95,6 +95,7 @@ export const backupCommand: Command = {
           "keep-revisions",
           "keep the revision and the history, instead of raising the revision and compacting",
         ),
+        bool("exact", "also undo later revocations of public keys, and later lock handovers"),
         bool(
           "dry-run",
           "print the plan and replay the archive in --work-dir, but write no data directory",

@@ -66,7 +66,7 @@ export const run: Run = defineOfflineRun(async (session) => {
     ...(missing.length === 0
       ? ["Every member enforces this, and has closed the affected connections."]
       : []),
-    "A restore to an earlier time undoes a revocation. Run this command again after one.",
+    "A restore from an earlier snapshot file undoes a revocation. Run this command again after one.",
   ]);
   if (directory === null) session.note("No directory of kvorum init records this revocation.");
   await noteOpenRecords(session, client, "revocations");

@@ -20,7 +20,7 @@ import {
   requireFreeSpace,
   v2Trailer,
 } from "@kvorum/storage";
-import type { CommittedEntry, Store } from "@kvorum/store";
+import type { ApplyOutcome, CommittedEntry, Store } from "@kvorum/store";
 import { decrypt, requireIdentities } from "../format/encryption.ts";
 import type { ApplySettings, Manifest, StateDigest } from "../format/metadata.ts";
 import { fullDataName } from "../format/names.ts";
@@ -38,6 +38,8 @@ const SPACE_FACTOR = 3;
 export class OfflineStore implements ReplayState {
   readonly full: Manifest;
   readonly backend: LmdbBackend;
+  /** Called after each entry that `apply` applies or skips. */
+  onApplied: ((store: Store, outcome: ApplyOutcome) => void) | null = null;
   readonly #directory: string;
   #store: Store;
   #settings: ApplySettings | null;
@@ -116,7 +118,9 @@ export class OfflineStore implements ReplayState {
     requireFreeSpace(fileSystem, { path: this.backend.path, sizeBytes });
     for (const entry of entries) {
       if (isDone()) break;
-      if (store.apply(entry, { nowMs: 0 }).confChange === null) continue;
+      const outcome = store.apply(entry, { nowMs: 0 });
+      this.onApplied?.(store, outcome);
+      if (outcome.confChange === null) continue;
       const idsOf = (isLearner: boolean) =>
         store.members.list.filter((member) => member.isLearner === isLearner).map(({ id }) => id);
       store.setConfState({ voters: idsOf(false), learners: idsOf(true) });

@@ -6,6 +6,7 @@
 import { createHash } from "node:crypto";
 import type { StateDigest } from "@kvorum/archive";
 import type { RestoreTarget } from "@kvorum/offline";
+import type { Correction } from "./correction.ts";
 
 type Cluster = RestoreTarget["cluster"];
 
@@ -13,6 +14,8 @@ export interface RestoredState {
   readonly index: number;
   readonly digest: StateDigest;
   readonly bumpRevision: number;
+  /** `index` and `digest` describe the state before these corrections. */
+  readonly corrections?: readonly Correction[];
 }
 
 /**
@@ -21,7 +24,7 @@ export interface RestoredState {
  */
 export function bindToState(
   cluster: Cluster,
-  { index, digest, bumpRevision }: RestoredState,
+  { index, digest, bumpRevision, corrections = [] }: RestoredState,
   predecessorId = cluster.clusterId,
 ): Cluster {
   // Members that different releases restore must agree, so this input must never change.
@@ -38,6 +41,11 @@ export function bindToState(
     v2Index,
     v2Sha256,
   ];
+  if (corrections.length > 0) {
+    const hash = createHash("sha256");
+    for (const { kind, key } of corrections) hash.update(JSON.stringify([kind, key]));
+    state.push(hash.digest("hex"));
+  }
   const bind = (id: bigint): bigint =>
     createHash("sha256")
       .update([id, ...state].join(" "))

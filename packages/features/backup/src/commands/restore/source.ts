@@ -2,6 +2,7 @@
 
 import type { restore } from "@kvorum/offline";
 import type { Member, Store } from "@kvorum/store";
+import type { Correction } from "./correction.ts";
 
 /**
  * The safety margin for the revision bump. It exceeds the number of revisions that the old cluster
@@ -33,7 +34,15 @@ export interface Source {
   readonly lacksV2Data?: boolean;
   /** The members of the source's newest state, which may be later than the restored one. */
   newestMembers(): Promise<readonly Member[]>;
-  state(): Promise<SourceState>;
+  /** The selected state. It is valid until the next call of `state` or `findCorrections`. */
+  state(corrections?: readonly Correction[]): Promise<SourceState>;
+  /**
+   * Finds the revocations and handovers after the selected state.
+   * @param clusterIdWith - returns the ID of the cluster that the given corrections would produce.
+   */
+  findCorrections?(
+    clusterIdWith: (corrections: readonly Correction[]) => bigint,
+  ): Promise<readonly Correction[]>;
   /** Finds the corruption that would stop the restore. Returns false if only checksums were verified. */
   rehearse(): Promise<boolean>;
   /** The lines that say how to restore the other members to the same state. */
