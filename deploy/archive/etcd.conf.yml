@@ -1,5 +1,5 @@
 # For `etcd --config-file etcd.conf.yml`. Each key is a flag without its leading dashes; `etcd --help`
-# lists them all. With a file, flags and ETCD_* variables are ignored.
+# lists them all. With a file, only Kvorum's own flags and ETCD_* variables apply.
 name: infra0
 data-dir: /var/lib/etcd/default
 

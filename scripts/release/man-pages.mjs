@@ -36,7 +36,7 @@ function etcdPage() {
     "Runs one member of a cluster, until SIGTERM or SIGINT.",
     "Without flags it serves clients on localhost:2379 and keeps its data in default.etcd.",
     "Each flag has an environment variable, shown in brackets. The flag takes precedence.",
-    "With \\fB\\-\\-config\\-file\\fP, other flags and variables are ignored.",
+    "With \\fB\\-\\-config\\-file\\fP, only Kvorum's own flags and variables also apply.",
     section("FLAGS"),
     ...flags,
     section("PROXIES"),

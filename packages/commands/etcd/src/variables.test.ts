@@ -9,7 +9,7 @@ import { decideStart } from "@kvorum/server";
 function start(environment: Record<string, string>, ...flags: readonly string[]) {
   let log = "";
   const time = new FakeTime();
-  const { action } = decideStart({
+  const decision = decideStart({
     argv: ["etcd", ...flags],
     environment,
     extensions,
@@ -23,7 +23,7 @@ function start(environment: Record<string, string>, ...flags: readonly string[])
     defaultHost: () => null,
     sink: { write: (text) => void (log += text), flush: () => {}, close: () => {} },
   });
-  return { action, log };
+  return { action: decision.action, config: "config" in decision ? decision.config : null, log };
 }
 
 test("no variable of a disabled feature prevents startup", () => {
@@ -72,7 +72,10 @@ test("a protection or a Kvorum setting that has no effect prevents startup, and 
       file(HTTPS_PEERS, "peer-client-cert-auth: true", peerSection("client-cert-auth: false")),
     ],
     ["--client-cert-auth", {}, file("name: a"), "--client-cert-auth"],
-    ["ETCD_BACKUP_URL", { ETCD_BACKUP_URL: "file:///hunter2" }, file("name: a")],
+    ["ETCD_BACKUP_URL", { ETCD_BACKUP_URL: "file:///hunter2" }, file("backup-url: file:///b")],
+    ["ETCD_NICE", { ETCD_NICE: "0" }, file("nice: 5")],
+    ["--fast-failover", {}, file("fast-failover: false"), "--fast-failover"],
+    ["ETCD_AUTH_TOKEN_TTL", { ETCD_AUTH_TOKEN_TTL: "5" }, file("name: a")],
     ["ETCD_ROOT_PASSWORD", { ETCD_ROOT_PASSWORD: "hunter2" }, "--log-level=error"],
     ["ETCD_TRUSTED_CA_FILES", { ETCD_TRUSTED_CA_FILES: "ca" }],
     ["client-cert-auth", {}, "--client-cert-auth"],
@@ -117,4 +120,45 @@ test("settings that change nothing, and the patterns of public configurations, s
     const { action, log } = start(environment, ...flags);
     assert.equal(action, "start", log.split("\n").at(-2));
   }
+});
+
+test("Kvorum's own flags and variables apply beside a configuration file", () => {
+  const { config, log } = start(
+    { ETCD_NICE: "3", ETCD_BACKUP_URL: "file:///b", ETCD_AUDIT_MODE: "strict", ETCD_NAME: "b" },
+    file("name: a", "audit-log-path: audit.log", "fast-failover: false"),
+    ...["--audit-mode=drop", "--fast-failover=false"],
+  );
+  const { "backup-url": url, "audit-mode": mode } = config!.extensionFlags!;
+  assert.deepEqual([config!.name, config!.niceness, url, mode], ["a", 3, "file:///b", "drop"]);
+  assert.match(log, /"ignored":\["ETCD_NAME"\]/);
+  assert.match(start({ ETCD_NICE: "x" }, file("name: a")).log, /invalid value .* for ETCD_NICE/);
+  assert.equal(start({ ETCD_JOIN: "5" }, file("name: a")).action, "exit");
+  assert.equal(start({ ETCD_BACKUP_RETENTION: "5" }, file("backup-url: file:///b")).action, "exit");
+  assert.equal(start({ ETCD_BACKUP_RETENTION: "5" }, file("name: a")).action, "start");
+  assert.equal(start({}, file("name: a"), "--backup-interval=1h").action, "start");
+});
+
+test("an empty configuration file prevents startup, but one with only comments does not", () => {
+  for (const text of [" \r\n", "\ufeff", "---\n", "null\n"]) {
+    const { action, log } = start({}, file(text));
+    assert.equal(action, "exit");
+    assert.match(log, /configuration file .* is empty/);
+  }
+  assert.equal(start({}, file("# name: a")).action, "start");
+});
+
+test("a member names the values that it does not use", () => {
+  const jwt = "--auth-token=jwt,sign-method=HS256,priv-key=k";
+  for (const [warning, ...flags] of [
+    [/key is repeated.*"key":"name"/, file("name: a", "Name: b")],
+    [/option \\"tll\\" of --auth-token has no effect/, `${jwt},tll=1m`],
+    [/--auth-token-ttl has no effect/, `${jwt},ttl=1m`, "--auth-token-ttl=5"],
+    [/is a duration/, "--auto-compaction-mode=revision", "--auto-compaction-retention=1h"],
+    [/NonBlockingDefrag has no effect/, "--feature-gates=NonBlockingDefrag=true"],
+  ] as const) {
+    const { action, log } = start({}, ...flags);
+    assert.equal(action, "start");
+    assert.match(log, warning);
+  }
+  assert.doesNotMatch(start({}, jwt, "--auth-token-ttl=5").log, /no effect/);
 });

@@ -197,7 +197,7 @@ function openTokens(
 ): TokenAuthority | null {
   if (config.authToken === "") return noTokens;
   try {
-    const options = signedTokenOptions(config.authToken, readFileSync);
+    const options = signedTokenOptions(config.authToken, readFileSync, config.authTokenTtlSeconds);
     return options === null ? null : new SignedTokens({ ...options, wallMs: () => clock.wallMs() });
   } catch (error) {
     if (!(error instanceof TokenOptionsError)) throw error;

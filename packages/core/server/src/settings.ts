@@ -7,7 +7,7 @@ export { parseConfigFile, readConfigText } from "./config/config-file.ts";
 export { ConfigFileError } from "./config/config-file-error.ts";
 export { adjustAdvertised } from "./config/default-host.ts";
 export { SettingsDraft } from "./config/draft.ts";
-export { applyEnvironment } from "./config/environment.ts";
+export { applyEnvironment, applyOwnSettings } from "./config/environment.ts";
 export { type ServerConfig, type TlsFiles, toServerConfig } from "./config/server-config.ts";
 export { isSecureUrl, parseServerUrl, type ServerUrl } from "./config/server-url.ts";
 export { listenersRejection } from "./config/start-checks.ts";

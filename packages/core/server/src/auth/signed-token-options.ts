@@ -6,6 +6,7 @@
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
 import { messageOf } from "@kvorum/base";
+import { initialSettings } from "../config/flags.ts";
 import { parseDurationMs } from "../config/go-values.ts";
 import { type SignedTokenOptions, SignedTokens } from "./signed-tokens.ts";
 
@@ -22,7 +23,6 @@ export class TokenOptionsError extends Error {
   }
 }
 
-const DEFAULT_TTL_SECONDS = 300;
 const CURVES: { readonly [algorithm: string]: string } = {
   ES256: "prime256v1",
   ES384: "secp384r1",
@@ -31,11 +31,13 @@ const CURVES: { readonly [algorithm: string]: string } = {
 
 /**
  * Returns the JWT options, or null for any other token type.
+ * @param defaultTtlSeconds - applies if the options have no `ttl`
  * @throws TokenOptionsError.
  */
 export function signedTokenOptions(
   authToken: string,
   readFile: (path: string) => Uint8Array,
+  defaultTtlSeconds = initialSettings()["auth-token-ttl"],
 ): Omit<SignedTokenOptions, "wallMs"> | null {
   const [type, ...texts] = authToken.split(",");
   if (type !== "jwt") return null;
@@ -48,7 +50,7 @@ export function signedTokenOptions(
   try {
     const algorithm = options.get("sign-method") ?? "";
     const ttl = options.get("ttl");
-    const ttlSeconds = ttl === undefined ? DEFAULT_TTL_SECONDS : parseDurationMs(ttl) / 1000;
+    const ttlSeconds = ttl === undefined ? defaultTtlSeconds : parseDurationMs(ttl) / 1000;
     if (!(ttlSeconds > 0)) throw new Error(`ttl ${ttl} is not positive`);
     const read = (name: string): Buffer | null => {
       const path = options.get(name) ?? "";

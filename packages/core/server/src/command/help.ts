@@ -18,7 +18,7 @@ export const usageText = `Usage:
     Print all flags.
 
   etcd --config-file
-    Path to a configuration file. If set, other flags and environment variables are ignored.
+    Path to a configuration file. If set, only Kvorum's own flags and variables also apply.
 
   etcd gateway
     Run the TCP gateway that forwards to a cluster.

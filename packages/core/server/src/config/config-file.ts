@@ -3,7 +3,7 @@
  * case-insensitive name of a current or legacy flag, or a section from config-sections.ts. Unknown
  * keys are logged, and recorded for ineffective-settings.ts if they resemble a setting.
  *
- * A file is used instead of flags and environment variables, so its settings start from the
+ * A file is used instead of etcd's flags and environment variables, so its settings start from the
  * defaults.
  */
 
@@ -61,18 +61,29 @@ export function readConfigText(path: string, readFile: ReadFile): string {
   if (bytes.length > MAX_FILE_BYTES) {
     throw new ConfigFileError(`configuration file ${path} is larger than ${MAX_FILE_BYTES} bytes`);
   }
+  let text: string;
   try {
-    return decodeTextFile(bytes);
+    text = decodeTextFile(bytes);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     throw new ConfigFileError(`configuration file ${path}: ${error.message}`);
   }
+  // A failed deployment leaves such a file, and the defaults would select a new data directory.
+  if (text.replace(/^(---|null)/gm, "").trim() === "") {
+    throw new ConfigFileError(
+      `configuration file ${path} is empty; restore its settings, or add a comment to use the defaults`,
+    );
+  }
+  return text;
 }
 
 /** @throws ConfigFileError */
 export function parseConfigFile(text: string, extensionFlags: FlagTable = {}): SettingsDraft {
   const draft = new SettingsDraft(extensionFlags);
-  const content = parseYaml(text);
+  const content = parseYaml(text, (key) => {
+    const message = "configuration file key is repeated; only its last value has an effect";
+    draft.notices.push({ level: "warn", message, fields: { key } });
+  });
   if (content === null) return draft;
   const entries = entriesOf(content, "config", "embed.configYAML");
   const present = new Set(entries.map(({ key }) => key));

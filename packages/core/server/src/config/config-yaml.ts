@@ -23,7 +23,7 @@ export class TypedScalar {
  * Returns a tree of Map, Array, string, TypedScalar and null.
  * @throws ConfigFileError
  */
-export function parseYaml(text: string): unknown {
+export function parseYaml(text: string, onRepeatedKey: (key: string) => void): unknown {
   // Loaded lazily: most members start without a configuration file.
   const { LineCounter, parseDocument, visit } = createRequire(import.meta.url)(
     "yaml",
@@ -50,6 +50,14 @@ export function parseYaml(text: string): unknown {
       );
     }
     visit(document, {
+      Map(_role, { items }) {
+        const seen = new Set<string>();
+        for (const { key } of items) {
+          const name = String(key).toLowerCase();
+          if (seen.has(name)) onRepeatedKey(name);
+          seen.add(name);
+        }
+      },
       Scalar(role, node) {
         const { value } = node;
         const isTyped =

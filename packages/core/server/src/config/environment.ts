@@ -6,8 +6,8 @@
 
 import { quoteText, ValueError, withoutUrlPasswords } from "@kvorum/base";
 import type { IneffectiveSetting, Notice, SettingsDraft } from "./draft.ts";
-import { environmentName, flagNames, secretFlags } from "./flags.ts";
-import { misspellingsOf, settingOf } from "./ineffective-settings.ts";
+import { environmentName, flagNames, type SettingName, secretFlags } from "./flags.ts";
+import { isOwnSetting, misspellingsOf, settingOf } from "./ineffective-settings.ts";
 import { olderFlags } from "./older-flags.ts";
 
 export interface Environment {
@@ -35,8 +35,8 @@ const UNIT_DATA_DIR = "/var/lib/etcd/default";
  * @param draft - holds only the command-line flags
  */
 export function ignoredSettings(draft: SettingsDraft, environment: Environment): string[] {
-  const flags = [...flagNames, ...olderFlags.keys(), ...Object.keys(draft.extensionFlags)]
-    .filter((flag) => flag !== "config-file" && flag !== "version")
+  const flags = [...flagNames, ...olderFlags.keys()]
+    .filter((flag) => flag !== "config-file" && flag !== "version" && !isOwnSetting(draft, flag))
     .sort();
   const ofUnit =
     environment["ETCD_DATA_DIR"] === UNIT_DATA_DIR ? ["ETCD_DATA_DIR", "ETCD_NAME"] : [];
@@ -54,15 +54,50 @@ export function settingsBesideFile(
   draft: SettingsDraft,
   environment: Environment,
 ): IneffectiveSetting[] {
-  return [...flagNames, ...Object.keys(draft.extensionFlags)].flatMap((setting) => {
+  return flagNames.flatMap((setting) => {
     const written = environment[environmentName(setting)];
-    if (!draft.isSet(setting) && !written) return [];
+    if (isOwnSetting(draft, setting) || (!draft.isSet(setting) && !written)) return [];
     const [source, value] = draft.isSet(setting)
       ? [`--${setting}`, { parsed: settingOf(draft, setting) }]
       : [environmentName(setting), { written }];
     const problem = `${source} is ignored because of the configuration file: remove it, or set ${setting} in the file`;
     return [{ setting, value, problem }];
   });
+}
+
+/**
+ * Adds Kvorum's own flags and variables to the settings of a configuration file. Go etcd lacks them,
+ * so no existing deployment relies on their being ignored. One that the file also sets is recorded
+ * as ineffective, which stops the member if the values differ.
+ * @param beside - holds the command-line flags, and receives the variables
+ */
+export function applyOwnSettings(
+  file: SettingsDraft,
+  beside: SettingsDraft,
+  environment: Environment,
+): EnvironmentResult {
+  const own = [...flagNames, ...Object.keys(beside.extensionFlags)].filter((name) =>
+    isOwnSetting(beside, name),
+  );
+  const givenFlags = new Set(own.filter((name) => beside.isSet(name)));
+  const variables = own.map(environmentName).map((name) => [name, environment[name]] as const);
+  const result = applyEnvironment(beside, Object.fromEntries(variables));
+  for (const setting of own) {
+    const parseError = beside.extensionVariables.get(setting) ?? null;
+    if (!beside.isSet(setting) && parseError === null) continue;
+    const parsed = settingOf(beside, setting);
+    if (!file.isSet(setting)) {
+      if (parseError === null) file.setValue(setting as SettingName, parsed as never);
+      // Like a variable, a leftover flag of a disabled feature only causes a warning.
+      if (Object.hasOwn(file.extensionFlags, setting))
+        file.extensionVariables.set(setting, parseError);
+    } else if (parseError === null) {
+      const source = givenFlags.has(setting) ? `--${setting}` : environmentName(setting);
+      const problem = `${source} differs from ${setting} in the configuration file: remove one of them`;
+      file.ineffective.push({ setting, value: { parsed }, problem });
+    }
+  }
+  return result;
 }
 
 /** Returns the variables that misspell a flag's variable, or that another product uses for it. */

@@ -38,6 +38,11 @@ export const featureGates = {
     enabled: false,
     help: "Store lease checkpoints even if the cluster version is below 3.6. Requires LeaseCheckpoint.",
   },
+  NonBlockingDefrag: {
+    stage: "BETA",
+    enabled: true,
+    help: "Accepted for compatibility with etcd 3.8; has no effect.",
+  },
   PriorityRequest: {
     stage: "ALPHA",
     enabled: false,
@@ -68,6 +73,7 @@ export type FeatureGate = keyof typeof featureGates;
  */
 export const gatesWithoutEffect: { readonly [Name in FeatureGate]?: string } = {
   FastLeaseKeepAlive: "a renewal waits only for a committed revocation of its lease",
+  NonBlockingDefrag: "a member always keeps serving during a defragmentation",
   TxnModeWriteWithSharedBuffer: "transactions do not use a shared buffer",
 };
 

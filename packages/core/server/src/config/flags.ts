@@ -175,7 +175,7 @@ const table = {
   "auth-token": of("Authentication", "text", "simple", "Auth token type: 'simple', or 'jwt,' followed by options."),
   "bcrypt-cost": of("Authentication", "uint", 10, "bcrypt cost factor for password hashing, 4 to 31."),
   "root-password-file": of("Authentication", "text", "", "Create the user root with the password in this file and enable authentication before serving clients."),
-  "auth-token-ttl": of("Authentication", "uint", 300, "Time in seconds after which an unused simple token expires. 0 means 300."),
+  "auth-token-ttl": of("Authentication", "uint", 300, "Time in seconds after which an unused simple token expires, and the lifetime of a JWT without the option ttl. 0 means 300."),
   "auth-recheck-watches": of("Authentication", "boolean", true, "Stop an open watch if its user loses the permission or gets a new password. With false, gRPC, gateway and v2 watches continue, as in etcd."),
   "auth-token-sharing": of("Authentication", "boolean", false, "Keep a simple token that is in use valid on every member, and across restarts."),
   "grpc-gateway-cert-auth": of("Authentication", "boolean", false, "With --client-cert-auth, let the JSON gateway accept a client certificate's common name as the user."),
@@ -212,7 +212,7 @@ const table = {
   "in-memory": of("Unsafe", "boolean", false, "Use no data directory: all data is lost when the member stops."),
   "unsafe-no-fsync": of("Unsafe", "boolean", false, "Disable fsync. A power failure can cause data loss."),
 
-  "config-file": of("Configuration", "text", "", "Path to a YAML configuration file. If set, other flags and environment variables are ignored."),
+  "config-file": of("Configuration", "text", "", "Path to a YAML configuration file. If set, only Kvorum's own flags and variables also apply."),
   "version": of("Configuration", "boolean", false, "Print the version and exit."),
 };
 

@@ -17,6 +17,10 @@ const ownFlags: ReadonlySet<string> = new Set<FlagName>([
   ...(["in-memory", "peer-dial-urls", "root-password-file"] as const),
 ]);
 
+export function isOwnSetting(draft: SettingsDraft, name: string): boolean {
+  return ownFlags.has(name) || Object.hasOwn(draft.extensionFlags, name);
+}
+
 /** The settings that restrict access. */
 const protections: readonly SettingName[] = [
   ...(["cert-file", "key-file", "auto-tls", "client-cert-auth", "trusted-ca-file"] as const),
@@ -55,7 +59,7 @@ export function ineffectiveRejection(
     isEqual(value, settingOf(defaults, name));
   const matters = ({ setting, value, isUnusable }: IneffectiveSetting): boolean => {
     const isExtension = Object.hasOwn(draft.extensionFlags, setting);
-    const isOwn = isExtension || ownFlags.has(setting);
+    const isOwn = isOwnSetting(draft, setting);
     if (!isOwn && !protections.includes(setting as SettingName)) return false;
     if (isUnusable === true) return !isDefault(setting, settingOf(draft, setting));
     const intended = new SettingsDraft(draft.extensionFlags);

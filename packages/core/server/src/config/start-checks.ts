@@ -71,6 +71,28 @@ export function ignoredTlsWarnings(config: ServerConfig): readonly (readonly [st
   return warnings;
 }
 
+/** Returns warnings about valid values that do not have the effect that they suggest. */
+export function unusedValueWarnings(config: ServerConfig, hasTokenTtl: boolean): string[] {
+  const [type, ...options] = config.authToken.split(",");
+  const names = options.map((option) => option.split("=")[0]!).filter((name) => name !== "");
+  const known = type === "jwt" ? ["sign-method", "pub-key", "priv-key", "ttl"] : [];
+  const warnings = names
+    .filter((name) => !known.includes(name))
+    .map((name) => `the option ${quoteText(name)} of --auth-token has no effect`);
+  if (hasTokenTtl && type === "jwt" && names.includes("ttl")) {
+    warnings.push("--auth-token-ttl has no effect, because --auth-token has the option ttl");
+  }
+  if (
+    config.autoCompactionMode === "revision" &&
+    /[1-9].*[hms]/.test(config.autoCompactionRetention)
+  ) {
+    warnings.push(
+      "--auto-compaction-retention is a duration, which --auto-compaction-mode=revision reads as one revision per nanosecond; use a number, or the mode periodic",
+    );
+  }
+  return warnings;
+}
+
 /** Returns the certificate checks of each side that has no TLS listener to apply them. */
 export function unusableCertificateChecks(config: ServerConfig): IneffectiveSetting[] {
   const unusable = (urls: readonly ServerUrl[], flag: string, settings: readonly string[]) =>

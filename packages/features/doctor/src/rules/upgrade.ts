@@ -52,7 +52,7 @@ const STEPS: readonly Step[] = [
     severity: "warning",
     summary: "Flags besides --config-file are ignored",
     cause:
-      "The new release does not start if it would ignore a protection or one of Kvorum's own settings.",
+      "The new release applies Kvorum's own flags. It does not start if the file has another value, or if it would ignore a protection.",
     advice: "Move these flags into the file, or remove them.",
     heading: "Before every upgrade",
   },

@@ -4,6 +4,7 @@ import { posix } from "node:path";
 import { quoteText, ValueError } from "@kvorum/base";
 import {
   applyEnvironment,
+  applyOwnSettings,
   ConfigFileError,
   parseArguments,
   parseConfigFile,
@@ -23,7 +24,7 @@ export interface SettingsReader {
 
 export interface MemberSettings {
   readonly draft: SettingsDraft;
-  /** Whether the settings are from a configuration file, so that the member ignores all others. */
+  /** Whether the settings are from a configuration file, so that the member ignores etcd's flags. */
   readonly isComplete: boolean;
   /** Returns where one of the member's paths is on its host, or null if a Pod does not mount it from there. */
   readonly hostPath: (path: string) => string | null;
@@ -74,7 +75,11 @@ function effective(
   hostPath: MemberSettings["hostPath"] = (path) => path,
 ): MemberSettings {
   const file = draft.settings["config-file"];
-  if (file !== "") return { ...fromConfigFile(reader.readText(hostPath(file) ?? file)), hostPath };
+  if (file !== "") {
+    const settings = fromConfigFile(reader.readText(hostPath(file) ?? file));
+    applyOwnSettings(settings.draft, draft, {});
+    return { ...settings, hostPath };
+  }
   draft.settle();
   return { draft, isComplete: false, hostPath };
 }

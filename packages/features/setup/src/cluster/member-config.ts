@@ -57,14 +57,17 @@ function defaultConfig(plan: MemberPlan): string {
     "client-cert-auth": true,
   });
   return [
-    section("With this file, etcd ignores flags and ETCD_* variables. Every flag is a valid key.", {
-      name: member.name,
-      "data-dir": inventory.isLocal ? join(home, "data") : DATA_DIR,
-      "listen-client-urls": endpointsOf(listeners),
-      "advertise-client-urls": clientUrl(member),
-      "listen-peer-urls": peerUrl(listeners[0]),
-      "initial-advertise-peer-urls": peerUrl(member),
-    }),
+    section(
+      "With this file, only Kvorum's own flags and variables apply. Every flag is a valid key.",
+      {
+        name: member.name,
+        "data-dir": inventory.isLocal ? join(home, "data") : DATA_DIR,
+        "listen-client-urls": endpointsOf(listeners),
+        "advertise-client-urls": clientUrl(member),
+        "listen-peer-urls": peerUrl(listeners[0]),
+        "initial-advertise-peer-urls": peerUrl(member),
+      },
+    ),
     ...(listeners[0].host === member.host && isIP(member.host) !== 0 && !isLoopback(member.host)
       ? [
           section(
