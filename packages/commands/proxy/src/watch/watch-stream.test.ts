@@ -158,3 +158,22 @@ test("Go's client reopens its stream if a watch loses its access, and other clie
     assert.deepEqual(outcomes, [GrpcStatus.Unavailable, cancelReason, cancelReason]);
   }
 });
+
+test("a half-closed stream finishes once it has no watcher", () => {
+  const closed = openStream();
+  closed.watch({});
+  closed.call.deliver(pb.encodeWatchRequest({ cancelRequest: { watchId: 0n } }));
+  assert.equal(closed.call.status, null);
+  closed.call.halfClose();
+  assert.equal(closed.call.status, GrpcStatus.OK);
+
+  const stream = openStream();
+  const watchers = [stream.watch({}), stream.watch({})];
+  stream.call.halfClose();
+  for (const watcher of watchers) {
+    assert.equal(stream.call.status, null);
+    watcher.canceled({ ...pb.createWatchResponse(), canceled: true, compactRevision: 9 });
+  }
+  assert.equal(stream.call.status, GrpcStatus.OK);
+  assert.equal(stream.take().filter(({ canceled }) => canceled).length, 2);
+});

@@ -227,7 +227,7 @@ export class Callers {
   /** Returns undefined with --auth-token=simple. @throws RequestError InvalidAuthToken. */
   #bySignedToken(token: string): Caller | undefined {
     const caller = this.#tokens?.callerOf(token);
-    if (caller !== undefined && caller.authRevision < this.#auth.passwordRevision(caller.username))
+    if (caller !== undefined && caller.authRevision < this.#auth.tokenRevision(caller.username))
       throw new RequestError("InvalidAuthToken");
     return caller;
   }

@@ -143,3 +143,17 @@ test("randomTokenPrefix() returns distinct 16-letter prefixes", () => {
   for (const prefix of prefixes) assert.match(prefix, /^[A-Za-z]{16}$/);
   assert.equal(new Set(prefixes).size, prefixes.length);
 });
+
+test("an unchanged password keeps its hash, unless the cost has been raised", async () => {
+  const hash = async (cost: number, password: string, stored?: string) =>
+    (await new Passwords(bcryptAlgorithm({ cost }), new ManualLoop()).hash(
+      password,
+      open,
+      stored,
+    ))!;
+  const stored = await hash(4, "pw");
+  assert.equal(await hash(4, "pw", stored), stored);
+  assert.notEqual(await hash(4, "other", stored), stored);
+  assert.match(await hash(5, "pw", stored), /^\$2a\$05\$/);
+  assert.match(await hash(4, "pw", "malformed"), /^\$2a\$04\$/);
+});

@@ -57,6 +57,8 @@ function asGoWrites(hash: string): string {
 export interface PasswordAlgorithm {
   hash(password: string): Promise<string>;
   verify(password: string, hash: string): Promise<boolean>;
+  /** Whether `hash` is weaker than a new hash would be. Default: false. */
+  isWeak?(hash: string): boolean;
 }
 
 /** @param options.cost - the logarithm of the number of rounds, from 4 to 31. */
@@ -64,6 +66,7 @@ export function bcryptAlgorithm({ cost }: { cost: number }): PasswordAlgorithm {
   return {
     hash: async (password) => asGoWrites(await bcrypt().hash(password, cost)),
     verify: (password, hash) => bcrypt().verify(password, hash),
+    isWeak: (hash) => Number(hash.split("$")[2]) < cost,
   };
 }
 
@@ -126,12 +129,21 @@ export class Passwords {
   /**
    * Resolves with the hash to store, or with null if the call closed first. Rejects with a
    * RequestError: PasswordTooLong or TooManyRequests.
+   * @param stored - the user's current hash. It is returned if it matches, so that every member can
+   *   see that the password is unchanged.
    */
-  hash(password: string, call: PasswordCall): Promise<string | null> {
+  hash(password: string, call: PasswordCall, stored = ""): Promise<string | null> {
     if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
       return Promise.reject(new RequestError("PasswordTooLong"));
     }
-    return this.#enqueue(password, call, () => this.#algorithm.hash(password));
+    const algorithm = this.#algorithm;
+    if (stored === "" || algorithm.isWeak?.(stored) === true)
+      return this.#enqueue(password, call, () => algorithm.hash(password));
+    return this.#enqueue(password, call, async () => {
+      // A malformed hash matches no password, and must be replaceable.
+      const isSame = await algorithm.verify(password, stored).catch(() => false);
+      return isSame ? stored : await algorithm.hash(password);
+    });
   }
 
   /**

@@ -126,11 +126,12 @@ export function registerAuth(
     password: string,
     call: UnaryCall,
     propose: (fields: { password: string; hashedPassword: string }) => void,
+    stored?: Uint8Array,
   ): void => {
     // Authorize first, so that no password is hashed for a request that would be rejected at apply
     // time.
     member.callers.admin(call);
-    settle(member, call, passwords.hash(password, call), (hash) =>
+    settle(member, call, passwords.hash(password, call, stored && bytesToUtf8(stored)), (hash) =>
       propose({
         password: speaks34(member.versions.cluster) ? password : "",
         hashedPassword: Buffer.from(hash).toString("base64"),
@@ -166,7 +167,7 @@ export function registerAuth(
         member.proposeCall(AuthField.USER_CHANGE_PASSWORD, request, call, member.callers.of(call));
       };
       if (password === "") propose({ hashedPassword });
-      else proposePassword(password, call, propose);
+      else proposePassword(password, call, propose, member.store.auth.user(name)?.password);
     },
   );
 

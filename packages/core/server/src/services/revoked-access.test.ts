@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
-import { FakeTime, settled } from "@kvorum/base/testing";
+import { FakeTime, settled, until } from "@kvorum/base/testing";
 import {
   errorTable,
   GrpcStatus,
@@ -467,4 +467,31 @@ test("a withheld watch resumes when auth is disabled", async () => {
   fixture.apply(AuthField.DISABLE);
   await fixture.pass(WATCH_PERMISSION_GRACE_MS);
   assert.deepEqual([call.status, valuesOf(call)], [null, ["a"]]);
+});
+
+test("setting the same password again revokes the tokens, but stops no watch", async () => {
+  for (const isSigned of [false, true]) {
+    const fixture = new Fixture({ isSigned });
+    const { member } = fixture;
+    const setPassword = async (password: string) => {
+      const request = pb.encodeAuthUserChangePasswordRequest({ name: "app", password });
+      const path = "/etcdserverpb.Auth/UserChangePassword";
+      const call = await member.call(path, request, { tlsCommonName: "root" });
+      await until(() => call.status !== null);
+      assert.equal(call.status, GrpcStatus.OK);
+      fixture.put(password);
+      await fixture.pass();
+    };
+    await setPassword("pw");
+    const login = fixture.login();
+    const watch = await fixture.watch(login);
+    const { revision } = member.store.auth;
+    await setPassword("pw");
+    assert.equal(member.store.auth.revision, revision + 1);
+    const token = login.metadata!["token"]!;
+    assert.throws(() => member.callers.ofPassedToken(token), { code: "InvalidAuthToken" });
+    await setPassword("new");
+    assert.deepEqual(valuesOf(watch), ["pw"]);
+    assert.equal(watch.errorText, errorTable.InvalidAuthToken.text);
+  }
 });

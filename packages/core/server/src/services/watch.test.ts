@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
-import { etcdserverpb as pb, RequestError } from "@kvorum/proto";
+import { GrpcStatus, etcdserverpb as pb, RequestError } from "@kvorum/proto";
 import { RequestField, writeRestoreMark } from "@kvorum/store";
 import { GatewayPeer } from "../auth/gateway-peer.ts";
 import {
@@ -129,4 +129,33 @@ test("a restored member cancels a future watch only after a successful read inde
   put(member, "a");
   for (const read of reads.splice(0)) read(null);
   assert.deepEqual([lagging, lost].map(compactions), [[], [3]]);
+});
+
+test("a half-closed gRPC stream finishes once it has no active watcher", async () => {
+  const time = new FakeTime();
+  const member = new ServedMemberAlone({ timers: time });
+  const open = async (options = {}, caller = {}) =>
+    (await watch(member, "a", options, caller)) as RecordedCall;
+  for (const key of ["a", "a", "a"]) put(member, key);
+  const [live, closed] = [await open(), await open()];
+  closed.deliver(pb.encodeWatchRequest({ cancelRequest: { watchId: 0n } }));
+  assert.equal(closed.status, null);
+  const compacted = await open({ startRevision: 2 });
+  const invalid = { rangeEnd: utf8ToBytes("A") };
+  const rejected = await open(invalid);
+  const json = await open(invalid, { peer: new GatewayPeer("here") });
+  const calls = [live, json, closed, rejected, compacted];
+  for (const call of calls) call.halfClose();
+  assert.equal(compacted.status, null);
+  member.apply(RequestField.COMPACTION, pb.encodeCompactionRequest({ revision: 4 }), null);
+  member.store.watchHub.catchUp();
+  await time.advanceSettled(0);
+  const { OK } = GrpcStatus;
+  assert.deepEqual(
+    calls.map(({ status }) => status),
+    [null, null, OK, OK, OK],
+  );
+  assert.equal(pb.decodeWatchResponse(compacted.messages.at(-1)!).compactRevision, 4);
+  put(member, "a");
+  assert.deepEqual(received(live), [[5, 5]]);
 });

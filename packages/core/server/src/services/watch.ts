@@ -142,6 +142,8 @@ class WatchStream {
   #nextId = 0n;
   #isBlocked = false;
   #isClosed = false;
+  #isHalfClosed = false;
+  #isEndCheckScheduled = false;
   #isNew = true;
   /** Whether a watch has been created, so that the token was valid at some time. */
   #wasAuthorized = false;
@@ -178,8 +180,32 @@ class WatchStream {
       call.resumeReading();
       member.wakeCatchUp();
     });
-    // Ignore a half-close. Events are sent until the call is canceled.
-    call.onHalfClose(() => {});
+    call.onHalfClose(() => {
+      // Every JSON request half-closes, and its client expects the response to stay open, as in etcd.
+      this.#isHalfClosed = !(call.peer instanceof GatewayPeer);
+      this.#endIfUnused();
+    });
+  }
+
+  /**
+   * Finishes a half-closed stream that has no active watcher, because no response can follow. jetcd
+   * leaves such a stream for each closed watcher, and they would use up the connection's streams.
+   */
+  #endIfUnused(): void {
+    if (!this.#isHalfClosed || this.#isClosed || this.#early !== null) return;
+    if (this.#watchers.values().some(({ watcher }) => watcher !== null)) return;
+    this.#call.end();
+    this.#end();
+  }
+
+  /** Called if the member has canceled a watcher, possibly during a delivery. */
+  scheduleEndCheck(): void {
+    if (!this.#isHalfClosed || this.#isEndCheckScheduled) return;
+    this.#isEndCheckScheduled = true;
+    this.#options.timers.soon(() => {
+      this.#isEndCheckScheduled = false;
+      this.#endIfUnused();
+    });
   }
 
   get isBlocked(): boolean {
@@ -253,6 +279,7 @@ class WatchStream {
     else if (report === "cancel") {
       const ids = loss === "PermissionDenied" ? [id] : [...this.#watchers.keys()];
       for (const one of ids) this.#cancel(one, cancelReasonOf(error));
+      this.scheduleEndCheck();
     } else {
       this.sendLastProgress();
       this.#call.fail(GrpcStatus.Unavailable, "etcdserver: the access of this stream has changed");
@@ -344,6 +371,7 @@ class WatchStream {
       }
       for (const request of waiting) this.#handle(request);
       if (!this.#isBlocked) this.#call.resumeReading();
+      this.#endIfUnused();
     });
   }
 
@@ -593,6 +621,7 @@ class StreamWatcher implements WatchSink {
   compacted(_watcher: Watcher, compactRevision: number): void {
     this.watcher = null;
     this.#stream.respond({ watchId: this.#id, canceled: true, compactRevision }, 0);
+    this.#stream.scheduleEndCheck();
   }
 }
 

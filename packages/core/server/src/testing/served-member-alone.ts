@@ -346,6 +346,7 @@ export class RecordedCall implements UnaryCall, StreamCall, CallContext, CallRec
   readonly #parts: Uint8Array[] = [];
   #awaitedBytes = 0;
   #onMessage: (message: Uint8Array) => void = () => {};
+  #onHalfClose = (): void => {};
   #onCancel: Parameters<CallContext["onCancel"]>[0] = () => {};
 
   constructor(path: string, caller: CallerSide = {}) {
@@ -370,7 +371,14 @@ export class RecordedCall implements UnaryCall, StreamCall, CallContext, CallRec
     return this.#metadata[name];
   }
 
-  onHalfClose(): void {}
+  halfClose(): void {
+    this.#onHalfClose();
+  }
+
+  onHalfClose(callback: () => void): void {
+    this.#onHalfClose = callback;
+  }
+
   onDrain(): void {}
   pauseReading(): void {}
   resumeReading(): void {}

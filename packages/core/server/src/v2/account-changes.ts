@@ -98,7 +98,8 @@ export class AccountChanges {
 
   async updateUser(change: UserChange): Promise<User> {
     const { user: name } = change;
-    const password = change.password === "" ? null : await this.#hash(change.password);
+    const stored = this.#options.accounts.user(name)?.password;
+    const password = change.password === "" ? null : await this.#hash(change.password, stored);
     return this.#swap(userPath(name), () => {
       const old = this.#options.accounts.user(name);
       if (old === null) throw new AccountError(404, `User ${name} does not exist.`);
@@ -194,8 +195,8 @@ export class AccountChanges {
 
   // Entries ----------------------------------------------------------------------------------
 
-  async #hash(password: string): Promise<string> {
-    const hash = await this.#options.passwords.hash(password, this.#options.origin);
+  async #hash(password: string, stored?: string): Promise<string> {
+    const hash = await this.#options.passwords.hash(password, this.#options.origin, stored);
     if (hash === null) throw new RequestError("Canceled");
     return hash;
   }

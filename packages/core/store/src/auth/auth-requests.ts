@@ -200,7 +200,10 @@ export class AuthRequests {
     const password = user.options?.noPassword === true ? EMPTY_BYTES : this.#passwordOf(request);
     this.#records.putUser({ ...user, password });
     this.#records.advanceRevision();
-    this.#records.markPasswordSet(request.name);
+    // Only open watches and waiters notice the difference. The replicated state and the tokens change
+    // as on every other member.
+    if (equalBytes(password, user.password)) this.#records.markPasswordReset(request.name);
+    else this.#records.markPasswordSet(request.name);
     this.#parts.tokens.dropUser(request.name);
     return EMPTY_BYTES;
   }

@@ -95,6 +95,11 @@ export class Auth implements AuthLayer {
     return this.#records.passwordRevision(name);
   }
 
+  /** The auth revision before which the user's signed tokens are revoked. */
+  tokenRevision(name: string): number {
+    return this.#records.tokenRevision(name);
+  }
+
   /** Returns the user names in byte order. */
   userNames(): readonly string[] {
     return this.#records.userNames();
