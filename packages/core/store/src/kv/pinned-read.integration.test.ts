@@ -122,8 +122,6 @@ function modelRange(all: etcdserverpb.RangeResponse["kvs"], request: etcdserverp
   ];
   const within = (value: number, min: number, max: number) =>
     value >= min && (max === 0 || value <= max);
-  const fetchesAll =
-    limit === 0 || sortOrder !== SortOrder.NONE || bounds.some((bound) => bound !== 0);
   const compare = [
     (a: Kv, b: Kv) => Buffer.compare(a.key, b.key),
     (a: Kv, b: Kv) => a.version - b.version,
@@ -131,7 +129,7 @@ function modelRange(all: etcdserverpb.RangeResponse["kvs"], request: etcdserverp
     (a: Kv, b: Kv) => a.modRevision - b.modRevision,
     (a: Kv, b: Kv) => Buffer.compare(a.value, b.value),
   ][sortTarget]!;
-  const sorted = (fetchesAll ? all : all.slice(0, limit + 1))
+  const sorted = all
     .filter(
       (kv) =>
         within(kv.modRevision, bounds[0]!, bounds[1]!) &&

@@ -72,14 +72,12 @@ export function planRange(request: RangeRequest): RangePlan {
   const sort = isSortedRange(request)
     ? { target: sortTarget, isDescending: sortOrder === SortOrder.DESCEND }
     : null;
-  // Without a filter or an explicit order, etcd fetches limit + 1 keys and sorts only those.
-  const stopsEarly = sort === null || (sortOrder === SortOrder.NONE && filter === null);
   return {
     range: requestedRange(request.key, request.rangeEnd),
     isCountOnly: request.countOnly,
     filter,
     sort,
-    fetchLimit: stopsEarly ? limit + 1 : Number.POSITIVE_INFINITY,
+    fetchLimit: sort === null ? limit + 1 : Number.POSITIVE_INFINITY,
     limit,
     isKeysOnly: request.keysOnly,
   };

@@ -148,11 +148,21 @@ test("range() with an explicit order sorts the whole range before the limit", ()
   }
 });
 
-test("range() without an order but with a target sorts only the first limit + 1 keys", () => {
+test("range() without an order but with a target sorts all keys before the limit applies", () => {
   const h = quirkStore();
-  // The range fetches a, b, c, which sort by mod revision as b, c, a.
-  const response = h.list("a", { ...ALL, sortTarget: SortTarget.MOD, limit: 2 });
-  assert.deepEqual(response, ["b=9@3", "c=1@4"]);
+  h.put("b", "9"); // 8
+  const oldest = { ...ALL, sortTarget: SortTarget.MOD, limit: 2 };
+  assert.deepEqual(h.list("a", oldest), ["c=1@4", "d=5@5"]);
+  const { responses } = h.txn({
+    success: [
+      { requestPut: { key: rangeRequest("c").key } },
+      { requestRange: rangeRequest("a", oldest) },
+    ],
+  });
+  assert.deepEqual(
+    responses[1]!.responseRange!.kvs.map(({ key }) => text(key)),
+    ["d", "a"],
+  );
 });
 
 test("range() with keys_only drops only the value", () => {

@@ -197,11 +197,14 @@ export class StepGenerator {
     const filtered = random.chance(1, 6);
     const nearRevision = (): number =>
       random.chance(1, 2) ? 0 : Math.max(0, environment.revision - random.below(40));
+    const interval = this.#interval();
+    const limit = random.chance(1, 3) ? random.below(6) - 1 : 0;
     return {
-      ...this.#interval(),
-      limit: random.chance(1, 3) ? random.below(6) - 1 : 0,
+      ...interval,
+      limit,
       revision: this.#revision(environment),
-      sortOrder: sorted ? random.below(3) : 0,
+      // Without an order, Go etcd applies the limit before the sort, which selects the wrong keys.
+      sortOrder: sorted ? Math.max(random.below(3), limit > 0 ? 1 : 0) : 0,
       sortTarget: sorted ? random.below(5) : 0,
       ...(!isTxn && random.chance(1, 60) ? { sortOrder: random.pick([3, 99, -1]) } : {}),
       serializable: random.chance(1, 3),

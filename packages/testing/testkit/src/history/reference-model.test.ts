@@ -41,11 +41,13 @@ function names({ kvs }: etcdserverpb.RangeResponse): string {
   return kvs.map((kv) => bytesToLatin1(kv.key)).join("");
 }
 
-test("ReferenceModel applies the limit before sorting unless a sort order is given", () => {
+test("ReferenceModel applies the limit after sorting", () => {
   // Mod revisions: b 3, c 4, d 5, a 6.
   const model = modelOf(["a", ""], ["b", ""], ["c", ""], ["d", ""], ["a", ""]);
   const byMod = { limit: 2, sortTarget: 3 };
   assert.equal(names(model.range(range(byMod), 6)), "bc");
+  const rewritten = modelOf(["c", ""], ["b", ""], ["a", ""]);
+  assert.equal(names(rewritten.range(range({ ...byMod, limit: 1 }), 4)), "c");
   assert.equal(names(model.range(range({ ...byMod, sortOrder: 2 }), 6)), "ad");
   assert.equal(names(model.range(range({ sortOrder: 2 }), 6)), "dcba");
 });

@@ -162,7 +162,6 @@ export class ReferenceModel {
       const [from, to] = this.#interval(name, request.rangeEnd);
       response.count = to - from;
       if (request.countOnly) return response;
-      // Without a sort order, the limit is applied before sorting by the target field.
       let end = to;
       if (request.limit > 0 && !isFiltered(request) && !isSorted(request)) {
         end = Math.min(to, from + request.limit + 1);
@@ -444,8 +443,7 @@ function isFiltered(request: etcdserverpb.RangeRequest): boolean {
 
 /** Whether the sort order requires fetching the whole range before the limit is applied. */
 function isSorted(request: etcdserverpb.RangeRequest): boolean {
-  if (request.sortOrder === 0) return false;
-  return !(request.sortTarget === 0 && request.sortOrder === 1);
+  return request.sortTarget !== 0 || request.sortOrder === 2;
 }
 
 function isWanted(kv: KeyValue, request: etcdserverpb.RangeRequest): boolean {

@@ -369,6 +369,8 @@ export class WorkloadClient {
     if (this.#chance(1, 3)) {
       request.sortTarget = random.below(5);
       request.sortOrder = random.below(3);
+      // Without an order, Go members and Kvorum 0.14.0 apply the limit before the sort.
+      if (request.limit > 0) request.sortOrder ||= 1;
     }
     const form = random.below(6);
     request.keysOnly = form === 0;
