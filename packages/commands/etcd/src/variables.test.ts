@@ -135,7 +135,7 @@ test("Kvorum's own flags and variables apply beside a configuration file", () =>
   assert.equal(start({ ETCD_JOIN: "5" }, file("name: a")).action, "exit");
   assert.equal(start({ ETCD_BACKUP_RETENTION: "5" }, file("backup-url: file:///b")).action, "exit");
   assert.equal(start({ ETCD_BACKUP_RETENTION: "5" }, file("name: a")).action, "start");
-  assert.equal(start({}, file("name: a"), "--backup-interval=1h").action, "start");
+  assert.equal(start({}, file("name: a"), "--backup-retention=1h").action, "start");
 });
 
 test("an empty configuration file prevents startup, but one with only comments does not", () => {

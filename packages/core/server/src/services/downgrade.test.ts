@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { etcdserverpb } from "@kvorum/proto";
+import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { ServedMemberAlone } from "../testing/served-member-alone.ts";
 
 const { VALIDATE, ENABLE, CANCEL } = etcdserverpb.DowngradeAction;
@@ -51,7 +51,16 @@ test("Downgrade allows only the previous minor version, and one downgrade at a t
   assert.equal(members.downgradeTarget, null);
   assert.deepEqual(member.loggedErrors, []);
   assert.equal(await downgrade(member, CANCEL), "cluster 3.7");
-  assert.deepEqual(member.loggedErrors, [
-    "failed to cancel downgrade: etcdserver: no inflight downgrade job",
-  ]);
+});
+
+test("a cancellation that fails is reported", async () => {
+  const member = new ServedMemberAlone();
+  member.store.members.setClusterVersion("3.7.0");
+  await downgrade(member, ENABLE, "3.6");
+  const error = new RequestError("Timeout");
+  member.propose = (_field, _request, settled) => settled(error, null);
+  assert.equal(await downgrade(member, CANCEL), error.message);
+  member.afterReadIndex = (callback) => callback(error);
+  assert.equal(await downgrade(member, CANCEL), error.message);
+  assert.equal(member.store.members.downgradeTarget, "3.6.0");
 });

@@ -49,35 +49,27 @@ export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): voi
 
   gated.unary("Downgrade", etcdserverpb.decodeDowngradeRequest, ({ action, version }, call) => {
     member.callers.admin(call);
+    const settle = (error: RequestError | null): void => {
+      if (error === null) respond(call);
+      else failCall(member, call, error);
+    };
     switch (action) {
       case VALIDATE:
         validate(version, call, () => respond(call));
         break;
       case ENABLE:
         validate(version, call, (ver) => {
-          propose({ enabled: true, ver }, call, (error) => {
-            if (error === null) respond(call);
-            else failCall(member, call, error);
-          });
+          propose({ enabled: true, ver }, call, settle);
         });
         break;
-      case CANCEL: {
-        // As in etcd 3.6 and later, a request to cancel the downgrade reports success even if it
-        // fails.
-        const settled = (error: RequestError | null): void => {
-          if (error !== null) {
-            member.logger.error("failed to cancel downgrade", { error: error.message });
-          }
-          respond(call);
-        };
+      case CANCEL:
         member.afterReadIndex((error) => {
-          if (error !== null) settled(error);
-          else if (member.store.members.downgradeTarget === null) {
-            settled(new RequestError("NoInflightDowngrade"));
-          } else propose({ enabled: false, ver: "" }, call, settled);
+          if (error !== null) failCall(member, call, error);
+          // As in etcd 3.6 and later, the call is idempotent.
+          else if (member.store.members.downgradeTarget === null) respond(call);
+          else propose({ enabled: false, ver: "" }, call, settle);
         });
         break;
-      }
       default:
         throw new RequestError("UnknownMethod");
     }

@@ -70,3 +70,24 @@ test("an explicit --enable-v2=true leaves v2 keys open, but not the membership",
   assert.equal((await server.send("GET", "/v2/members")).status, 200);
   assert.equal((await server.send("DELETE", "/v2/members/1")).status, 401);
 });
+
+test("a guest's recursive request needs a wildcard pattern, like a user's", async (t) => {
+  const server = await new MemoryServer(t).start({ flags: [] });
+  await server.send("PUT", "/v2/keys/dir/secret");
+  await server.send("PUT", "/v2/auth/users/root", { body: { user: "root", password: "secret" } });
+  const permissions = { kv: { read: ["/dir", "/open*"], write: ["/dir"] } };
+  await server.send("PUT", "/v2/auth/roles/guest", { body: { role: "guest", permissions } });
+  assert.equal((await server.send("PUT", "/v2/auth/enable")).status, 200);
+  for (const [method, path, status] of [
+    ["GET", "dir", 200],
+    ["GET", "dir?recursive=true", 401],
+    ["DELETE", "dir?recursive=true", 401],
+    ["GET", "open?recursive=true", 404],
+  ] as const) {
+    assert.equal(
+      (await server.send(method, `/v2/keys/${path}`)).status,
+      status,
+      `${method} ${path}`,
+    );
+  }
+});

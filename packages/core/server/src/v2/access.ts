@@ -128,8 +128,7 @@ export class Access {
       else if (exchange.header("authorization") !== undefined) decided(false);
       else {
         const guest = accounts.role(GUEST);
-        // As in etcd, a guest's recursive requests do not need a wildcard pattern.
-        decided(guest !== null && allows(guest, { ...wish, isRecursive: false }));
+        decided(guest !== null && allows(guest, wish));
       }
     });
   }
