@@ -230,9 +230,13 @@ test("a transaction evaluates every condition and returns one result per operati
     ['{"do":[{"put":"a","value":"\\ud800"}]}', /must be a string/],
     ['{"do":[{"get":"a","delete":"b"}]}', /unknown field "delete"/],
     ['{"do":[{"delete":{"prefix":""}}]}', /empty bound/],
+    ['{"do":[{"delete":{"from":"a"}}]}', /missing or empty bound/],
+    ['{"do":[{"delete":{"to":"z"}}]}', /missing or empty bound/],
     ["{", /not valid JSON/],
   ];
   for (const [body, detail] of mistakes) assert.match((await run(body)).json.detail, detail);
+  const open = await run({ do: [{ delete: { from: "b", all: true } }] });
+  assert.deepEqual(open.json.results, [{ deleted: 1 }]);
 });
 
 test("a transaction cannot make the member buffer an unbounded response", async (t) => {

@@ -87,8 +87,21 @@ test("a listing skips a long run of deleted keys", async (t) => {
 test("deleting a range needs an explicit selection", async (t) => {
   const { api } = await startWithApi(t);
   for (const key of ["a/1", "a/2", "b"]) await api.put(key, "");
-  for (const query of ["", "prefix=", "from=", "from=a&to=", "from=b&to=a", "prefix=&all=false"]) {
+  for (const query of [
+    "",
+    "prefix=",
+    "from=",
+    "from=a&to=",
+    "from=a",
+    "to=b",
+    "from=a&dryRun=true",
+    "from=b&to=a",
+    "prefix=&all=false",
+  ]) {
     assert.equal((await api.send(`DELETE /range?${query}`)).status, 400, query);
+  }
+  for (const query of ["from=a/2&all=true", "from=a/2&to=c", "prefix=a&to=b"]) {
+    assert.equal((await api.send(`DELETE /range?${query}&dryRun=true`)).json.deleted, 2, query);
   }
   assert.equal((await api.send("DELETE /range?prefix=a/&dryRun=true")).json.deleted, 2);
   assert.equal((await api.send("DELETE /range?prefix=a/&unchangedSince=2")).status, 412);
