@@ -235,7 +235,7 @@ test("snapshot restore verifies the checksum unless --skip-hash-check is given",
   }
 });
 
-test("defrag and migrate work on both directory formats and preserve client-visible data", async () => {
+test("defrag works on both directory formats, and migrate only on Go etcd's", async () => {
   const restored = fresh();
   await printed("snapshot", "restore", sample.snapshot, "--data-dir", restored);
   for (const [directory, file] of [
@@ -246,9 +246,16 @@ test("defrag and migrate work on both directory formats and preserve client-visi
     const { stderr, exitCode } = await etcdutl("defrag", "--data-dir", directory);
     assert.equal(exitCode, 0, stderr);
     assert.match(stderr, /\tdefragmenting\t.*\n.*\tfinished defragmenting directory\t/);
-    const force = file === "db" ? [] : ["--force"];
-    const migrate = (version: string): ReturnType<typeof etcdutl> =>
-      etcdutl("migrate", "--data-dir", directory, "--target-version", version, ...force);
+    const migrate = (version: string, ...flags: string[]): ReturnType<typeof etcdutl> =>
+      etcdutl("migrate", "--data-dir", directory, "--target-version", version, ...flags);
+    if (file !== "db") {
+      for (const result of [await migrate("3.7"), await migrate("3.5", "--force")]) {
+        assert.equal(result.exitCode, 1);
+        assert.match(result.stderr, /^Error: no version of Go etcd can read .* hand-back/);
+      }
+      assert.equal(await printed("hashkv", path), `${sample.hash}, 7, -1\n`);
+      continue;
+    }
     const version = async (): Promise<string> =>
       JSON.parse(await printed("snapshot", "status", path, "-w", "json")).version;
     assert.equal((await migrate("3.5")).exitCode, 0);
@@ -261,8 +268,11 @@ test("defrag and migrate work on both directory formats and preserve client-visi
 });
 
 test("migrate rejects invalid target versions and WALs that the target cannot read", async () => {
+  const data = ["--data-dir", fresh()];
+  await printed("snapshot", "restore", sample.snapshot, ...data);
+  const log = ["--wal-dir", join(sample.dataDirectory, "member/wal")];
   const migrate = (exitCode: number, version: string): Promise<string> =>
-    rejection(exitCode, "migrate", "--data-dir", sample.dataDirectory, "--target-version", version);
+    rejection(exitCode, "migrate", ...data, ...log, "--target-version", version);
   assert.equal(
     await migrate(128, "3.6.0"),
     'wrong target version format, expected "X.Y", got "3.6.0"',

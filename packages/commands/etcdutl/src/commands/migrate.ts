@@ -48,6 +48,11 @@ export async function run(call: CommandCall): Promise<number> {
       timers: unreferencedTimers,
     });
     try {
+      if (path.endsWith(LMDB_FILE)) {
+        throw new MigrationError(
+          `no version of Go etcd can read ${path}; convert it with 'etcdutl hand-back --target-version ${schemaVersionText(target)}'. Kvorum itself needs no migration`,
+        );
+      }
       const entries = (): readonly raftpb.Entry[] =>
         newestEntries(fileSystem, walDirectoryOf(call));
       await migrate(database, { target, entries, log, isForced: flags.bool("force") });
@@ -111,14 +116,6 @@ function lowerClusterVersion(database: MemberDatabase, target: MinorVersion, log
   const release = Release.parse(schemaVersionText(target));
   const members = new Members({ backend: database.content });
   if (release === null || !release.isBelow(members.clusterVersion ?? release.version)) return false;
-  if (database.path.endsWith(LMDB_FILE)) {
-    log(
-      "Go etcd cannot read this store; convert it with etcdutl hand-back",
-      { path: database.path },
-      "warn",
-    );
-    return false;
-  }
   lowerVersions(database.content, members, { release, log });
   return true;
 }
