@@ -1,6 +1,12 @@
 /** Support for commands that query each endpoint separately and continue if one fails. */
 
-import { type CommandCall, CommandError, callFailed, ExitCode } from "@kvorum/command-kit";
+import {
+  badArguments,
+  type CommandCall,
+  CommandError,
+  callFailed,
+  ExitCode,
+} from "@kvorum/command-kit";
 import { type Client, ClientError, cluster } from "@kvorum/transport";
 import type { Session } from "./session.ts";
 import { withSession } from "./session.ts";
@@ -45,7 +51,9 @@ export async function withEndpoints(
     call,
     async (session) => {
       const isCluster = call.flags.bool("cluster");
-      return await body(session, isCluster ? await clusterEndpoints(session) : session.endpoints);
+      const endpoints = isCluster ? await clusterEndpoints(session) : session.endpoints;
+      if (endpoints.length === 0) throw badArguments("the list of endpoints is empty");
+      return await body(session, endpoints);
     },
     { usesRawEndpoints: !call.flags.bool("cluster") },
   );

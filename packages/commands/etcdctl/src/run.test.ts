@@ -147,7 +147,7 @@ test("run() exits with code 4 for unsupported features", async () => {
     [["get", "a", "--order=WRONG"], "bad sort order WRONG"],
     [["get", "a", "--sort-by=WRONG"], "bad sort target WRONG"],
     [["get", "a", "--consistency=x"], 'unknown consistency flag "x"'],
-    [["member", "list", "--consistency=x"], 'unknown consistency flag "l"'],
+    [["member", "list", "--consistency=x"], 'unknown consistency flag "x"'],
     [["get", "a", "--min-mod-rev=5", "--max-mod-rev=3"], "getMinModRev(=5) > getMaxModRev(=3)"],
     [["put", "k", "v", "-w", "bogus"], "unsupported output format"],
   ];

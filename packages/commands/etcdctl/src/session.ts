@@ -47,6 +47,11 @@ export class Session {
   /** Timeout for short-running commands. */
   readonly commandTimeoutMs: number;
   /**
+   * Timeout for the commands that Go's etcdctl never times out. Null unless the user has set one,
+   * because setup scripts rely on these commands to wait for the cluster.
+   */
+  readonly explicitTimeoutMs: number | null;
+  /**
    * Reads the current TLS files, which may be rotated while a command runs. Null if TLS is not
    * configured.
    */
@@ -63,6 +68,10 @@ export class Session {
     this.isHex = flags.bool("hex");
     this.endpoints = connection.endpoints;
     this.commandTimeoutMs = flags.durationMs("command-timeout");
+    this.explicitTimeoutMs =
+      flags.isChanged("command-timeout") && this.commandTimeoutMs > 0
+        ? this.commandTimeoutMs
+        : null;
     this.tls = connection.tls;
     this.#connection = connection;
     this.#openChannel = withProxyFallback(
@@ -76,13 +85,20 @@ export class Session {
    * Returns a logged-in client. The endpoints, TLS settings and credentials default to the
    * session's. The session closes the client.
    */
-  async client(options: Partial<Connection> & { logger?: string } = {}): Promise<Client> {
+  async client(
+    options: Partial<Connection> & { logger?: string; callTimeoutMs?: number | null } = {},
+  ): Promise<Client> {
     const { terminal, flags } = this;
-    const { logger = "etcd-client", ...connection } = { ...this.#connection, ...options };
+    const {
+      logger = "etcd-client",
+      callTimeoutMs = null,
+      ...connection
+    } = { ...this.#connection, ...options };
     try {
       const isTls = usesTls(connection.endpoints.map(parseEndpoint), connection.tls !== null);
       const client = new Client({
         probesLiveness: true,
+        callTimeoutMs,
         ...clientOptions(this, connection, { openChannel: this.#openChannel }),
         onFailedAttempt: (failed) =>
           terminal.writeError(
@@ -144,7 +160,7 @@ export async function withClient(
   body: (session: Session, client: Client, options: { timeoutMs: number }) => Promise<void>,
 ): Promise<number> {
   return await withSession(call, async (session) => {
-    const client = await session.client();
+    const client = await session.client({ callTimeoutMs: session.explicitTimeoutMs });
     await body(session, client, { timeoutMs: session.commandTimeoutMs });
     return 0;
   });

@@ -28,7 +28,7 @@ import { applyEnvironment, variableName } from "./environment.ts";
 export interface ConnectionOptions {
   /** Additional environment variables that the command reads directly. */
   readonly knownVariables?: readonly string[];
-  /** Skips discovery, for commands that iterate over `--endpoints` themselves. */
+  /** Skips discovery if `--endpoints` is set, for commands that report on each endpoint. */
   readonly usesRawEndpoints?: boolean;
   /** Prompts for a password on stderr. etcdctl uses stdout. */
   readonly promptsOnStderr?: boolean | undefined;
@@ -50,7 +50,9 @@ export async function readConnection(
   applyEnvironment(call, options.knownVariables);
   if (flags.bool("debug")) showSettings(call);
   const discovered =
-    options.usesRawEndpoints === true ? null : await discoverEndpoints(flags, terminal);
+    options.usesRawEndpoints === true && flags.isChanged("endpoints")
+      ? null
+      : await discoverEndpoints(flags, terminal);
   const tls = tlsSettings(flags, discovered?.serverName ?? "");
   const credentials = await readCredentials(terminal, {
     user: flags.string("user"),

@@ -45,3 +45,10 @@ test("a wrong password aborts per-endpoint commands", async () => {
     assert.ok(stderr.endsWith(`Error: ${text}\n`), stderr);
   }
 });
+
+test("per-endpoint commands fail if there is no endpoint to query", async () => {
+  for (const command of [...commands, ["endpoint", "health"]]) {
+    const { exit, stderr } = await runWords([...command, "--endpoints="]);
+    assert.deepEqual([exit, stderr], [128, "Error: the list of endpoints is empty\n"]);
+  }
+});

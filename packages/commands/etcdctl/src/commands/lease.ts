@@ -51,7 +51,11 @@ export async function timeToLive(call: CommandCall): Promise<number> {
   const leaseId = parseLeaseId(call.args[0]!);
   const withKeys = call.flags.bool("keys");
   return await withLeaseClient(call, async (session, client) => {
-    const response = await client.unary(lease.timeToLive, { ID: leaseId, keys: withKeys });
+    const response = await client.unary(
+      lease.timeToLive,
+      { ID: leaseId, keys: withKeys },
+      { timeoutMs: session.commandTimeoutMs },
+    );
     session.display(timeToLiveRendering(response, { isHex: session.isHex, withKeys }));
   });
 }
@@ -59,7 +63,7 @@ export async function timeToLive(call: CommandCall): Promise<number> {
 /** `lease list` */
 export async function list(call: CommandCall): Promise<number> {
   return await withLeaseClient(call, async (session, client) => {
-    const response = await client.unary(lease.leases, {});
+    const response = await client.unary(lease.leases, {}, { timeoutMs: session.commandTimeoutMs });
     session.display(leasesRendering(response, session));
   });
 }
@@ -72,7 +76,12 @@ export async function keepAlive(call: CommandCall): Promise<number> {
   const leaseId = parseLeaseId(call.args[0]!);
   return await withLeaseClient(call, async (session, client) => {
     if (call.flags.bool("once")) {
-      session.display(keepAliveRendering(await keepAliveOnce(client, leaseId), session));
+      session.display(
+        keepAliveRendering(
+          await keepAliveOnce(client, leaseId, { timeoutMs: session.explicitTimeoutMs }),
+          session,
+        ),
+      );
       return;
     }
     for await (const response of keepLeaseAlive(client, leaseId)) {

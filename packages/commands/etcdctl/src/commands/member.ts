@@ -1,21 +1,17 @@
 import { parseUint64 } from "@kvorum/base";
-import { badArguments, badFeature, type CommandCall, parseOrFail } from "@kvorum/command-kit";
+import { badArguments, type CommandCall, parseOrFail } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { cluster } from "@kvorum/transport";
 import { checkMemberUrls } from "../member-urls.ts";
+import { isSerializable } from "../operations.ts";
 import { memberChangeRendering, memberListRendering } from "../render/member.ts";
 import { withClient } from "../session.ts";
 
 /** `member list` */
 export async function list(call: CommandCall): Promise<number> {
-  const consistency = call.flags.string("consistency");
-  // This error message matches Go's etcdctl, which prints another command's default value instead
-  // of the invalid value.
-  if (consistency !== "l" && consistency !== "s") {
-    throw badFeature('unknown consistency flag "l"');
-  }
+  const linearizable = !isSerializable(call.flags.string("consistency"));
   return await withClient(call, async (session, client, options) => {
-    const request = { linearizable: consistency === "l" };
+    const request = { linearizable };
     const response = await client.unary(cluster.memberList, request, options);
     session.display(memberListRendering(response, session));
   });

@@ -21,7 +21,7 @@ export async function run(call: CommandCall): Promise<number> {
       },
       isSavedFile: fstatSync(0).isFile(),
     });
-    const response = await client.unary(kv.txn, request, { timeoutMs: null });
+    const response = await client.unary(kv.txn, request);
     session.display(txnRendering(response, session));
   });
 }

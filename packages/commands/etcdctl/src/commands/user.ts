@@ -1,7 +1,14 @@
-import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
+import {
+  badArguments,
+  type CommandCall,
+  type FlagSet,
+  messageRendering,
+  type Terminal,
+} from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { auth } from "@kvorum/transport";
 import { changeAuth } from "../auth-change.ts";
+import { remainingLines } from "../remaining-lines.ts";
 import { doneRendering } from "../render/header.ts";
 import { roleRendering } from "../render/role.ts";
 import { withClient } from "../session.ts";
@@ -9,28 +16,42 @@ import { withClient } from "../session.ts";
 /** `user add <name[:password]>` */
 export async function add(call: CommandCall): Promise<number> {
   const { flags } = call;
-  const given = userName(call, "user add command requires user name as its argument");
+  const account = newAccount(
+    userName(call, "user add command requires user name as its argument"),
+    flags,
+  );
   return await withClient(call, async (session, client) => {
-    let name = given;
-    let password = "";
-    const noPassword = flags.bool("no-password");
-    const colon = given.indexOf(":");
-    if (noPassword) password = "";
-    else if (flags.string("new-user-password") !== "") password = flags.string("new-user-password");
-    else if (colon >= 0) {
-      name = given.slice(0, colon);
-      password = given.slice(colon + 1);
-      if (name === "") throw badArguments("empty user name is not allowed");
-    } else password = await promptPassword(call, name);
+    const { name, password = await promptPassword(call, name) } = account;
     const response = await client.unary(auth.userAdd, {
       name,
       password,
-      options: { noPassword },
+      options: { noPassword: flags.bool("no-password") },
     });
     session.display(
       doneRendering("AuthUserAddResponse", response, `User ${name} created`, session),
     );
   });
+}
+
+/** Returns the name, and the password unless it must be read from stdin. */
+function newAccount(given: string, flags: FlagSet): { name: string; password?: string } {
+  const fromFlag = flags.string("new-user-password");
+  if (flags.bool("no-password")) {
+    if (fromFlag !== "")
+      throw badArguments("--no-password and --new-user-password are mutually exclusive");
+    return { name: given, password: "" };
+  }
+  if (fromFlag !== "") return { name: given, password: fromFlag };
+  const colon = given.indexOf(":");
+  if (colon === 0) throw badArguments("empty user name is not allowed");
+  if (colon < 0 && !flags.isChanged("new-user-password")) return { name: given };
+  const password = colon < 0 ? "" : given.slice(colon + 1);
+  if (password === "") {
+    throw badArguments(
+      "empty password; for a user who logs in with a certificate, use --no-password",
+    );
+  }
+  return { name: given.slice(0, colon), password };
 }
 
 /** `user delete <name>` */
@@ -113,21 +134,29 @@ export async function revokeRole(call: CommandCall): Promise<number> {
   return await changeAuth(call, auth.userRevokeRole, { name: name!, role: role! }, line);
 }
 
-/**
- * Prompts twice for the password. With `--interactive=false`, reads the first word of the first
- * line of stdin instead.
- */
+/** Prompts twice for the password. With `--interactive=false`, reads it from stdin instead. */
 async function promptPassword(call: CommandCall, name: string): Promise<string> {
-  const { terminal } = call;
-  if (!call.flags.bool("interactive")) {
-    // Like Go's Scanf, and unlike `\S`, this keeps U+FEFF.
-    return /\P{White_Space}+/u.exec(terminal.readLine() ?? "")?.[0] ?? "";
-  }
+  if (!call.flags.bool("interactive")) return pipedPassword(call.terminal);
   const first = await promptForPassword(call, `Password of ${name}: `);
   if (first === "") throw badArguments("empty password");
   const second = await promptForPassword(call, `Type password of ${name} again for confirmation: `);
   if (first !== second) throw badArguments("given passwords are different");
   return first;
+}
+
+function pipedPassword(terminal: Terminal): string {
+  const withoutCr = (line: string | null) => (line ?? "").replace(/\r$/, "");
+  const password = withoutCr(terminal.readLine());
+  if (password === "") throw badArguments("empty password");
+  // Go's etcdctl trims such a password, so the intended one is unknown.
+  if (/^\p{White_Space}|\p{White_Space}$/u.test(password)) {
+    throw badArguments("the password on stdin starts or ends with whitespace");
+  }
+  // Scripts may repeat the password, as they would for the prompts.
+  if (remainingLines(terminal, false).some((line) => withoutCr(line) !== password)) {
+    throw badArguments("the password on stdin has more than one line");
+  }
+  return password;
 }
 
 async function promptForPassword(call: CommandCall, prompt: string): Promise<string> {

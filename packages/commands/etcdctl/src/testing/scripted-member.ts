@@ -3,7 +3,7 @@
 import { createServer, type Server } from "node:net";
 import { GrpcRoutes, Http2Server, type UnaryCall } from "@kvorum/http2";
 
-export type Responder = (call: UnaryCall) => void;
+export type Responder = (call: UnaryCall, message: Uint8Array) => void;
 
 export class ScriptedMember {
   /** `127.0.0.1:port` */
@@ -21,7 +21,7 @@ export class ScriptedMember {
   static async start(responses: { readonly [path: string]: Responder }): Promise<ScriptedMember> {
     const routes = new GrpcRoutes();
     for (const [path, respond] of Object.entries(responses)) {
-      routes.unary(path, (_message, call) => respond(call));
+      routes.unary(path, (message, call) => respond(call, message));
     }
     const http2 = new Http2Server({ routes });
     const listener = createServer((socket) => http2.accept(socket, null));

@@ -67,6 +67,7 @@ export const userPassword: Run = async (call) => {
     throw plainFailure(`auth: User ${user} does not exist.`);
   }
   const password = await promptPassword(call.session.terminal, "New password: ");
+  if (password === "") throw plainFailure("Please provide a password");
   await send(call, { method: "PUT", path: itemPath(USERS, user), ...jsonBody({ user, password }) });
   return done(call, "Password updated");
 };
