@@ -34,8 +34,9 @@ const lines = loadGoldenLines();
 /**
  * 153, 201, 244: the recorded command exits with 0 for an unknown subcommand.
  * 253: it fails if a flag and its variable are both set. In Kvorum the flag takes precedence.
+ * 277: it rejects the directory that a failed restore has left.
  */
-const INTENDED_DIFFERENCES: ReadonlySet<number> = new Set([153, 201, 244, 253]);
+const INTENDED_DIFFERENCES: ReadonlySet<number> = new Set([153, 201, 244, 253, 277]);
 
 /**
  * The number of scenarios that run concurrently. The commands are mostly idle, but each scenario

@@ -230,8 +230,7 @@ test("snapshot restore verifies the checksum unless --skip-hash-check is given",
     const directory = fresh();
     const words = ["snapshot", "restore", path, "--data-dir", directory];
     assert.match(await rejection(1, ...words), message);
-    assert.match(await rejection(1, ...words, "--skip-hash-check"), /not empty/);
-    await printed("snapshot", "restore", path, "--data-dir", fresh(), "--skip-hash-check");
+    await printed(...words, "--skip-hash-check");
   }
 });
 

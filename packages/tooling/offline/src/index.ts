@@ -26,7 +26,7 @@ export {
   setSchemaVersion,
 } from "./migrate/schema.ts";
 export { newCluster } from "./restore/new-cluster.ts";
-export { leaveMark, restore } from "./restore/restore.ts";
+export { leaveMark, RESTORE_LOCK, restore } from "./restore/restore.ts";
 export { RestoreError } from "./restore/restore-error.ts";
 export { type RestoreTarget, readRestoreTarget } from "./restore/restore-target.ts";
 export { verifySnapshotChecksum } from "./restore/snapshot-checksum.ts";

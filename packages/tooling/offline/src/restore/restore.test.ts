@@ -1,5 +1,13 @@
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -9,7 +17,7 @@ import { hasRestoreMark } from "@kvorum/store";
 import { openDatabaseFile } from "../database/database-file.ts";
 import { type SampleStore, sampleStore } from "../testing/sample-store.ts";
 import { newCluster } from "./new-cluster.ts";
-import { restore } from "./restore.ts";
+import { checkTargets, restore } from "./restore.ts";
 
 let root: string;
 let sample: SampleStore;
@@ -95,6 +103,33 @@ test("restore() rejects a bump that would make the revision inexact", async () =
     /cannot be raised by/,
   );
   assert.ok(!existsSync(join(dataDirectory, "member")));
+});
+
+test("a restore replaces the files of a killed one, but not those of a running one", async () => {
+  const fileSystem = new NodeFileSystem();
+  const dataDirectory = join(root, "killed");
+  const places = { dataDirectory, walDirectory: join(dataDirectory, "logs/wal") };
+  for (const name of ["member.tmp/snap", "logs/wal.restore.tmp"]) {
+    mkdirSync(join(dataDirectory, name), { recursive: true });
+    writeFileSync(join(dataDirectory, name, "db"), "partial");
+  }
+  checkTargets({ fileSystem, ...places });
+  writeFileSync(join(dataDirectory, "logs/other"), "");
+  assert.throws(() => checkTargets({ fileSystem, ...places }), /not empty/);
+  rmSync(join(dataDirectory, "logs/other"));
+
+  // A member must not start an empty cluster after a second failure either.
+  await assert.rejects(restoreTo(fileSystem, places, Number.MAX_SAFE_INTEGER), /cannot be raised/);
+  assert.deepEqual(readdirSync(join(dataDirectory, "member.tmp")), []);
+  mkdirSync(join(dataDirectory, "member.tmp/member"));
+
+  const first = restoreTo(fileSystem, places);
+  await assert.rejects(restoreTo(fileSystem, places), /another restore is writing/);
+  await first;
+  await assert.rejects(restoreTo(fileSystem, places), /not empty/);
+  assert.deepEqual(readdirSync(dataDirectory), ["logs", "member"]);
+  assert.deepEqual(readdirSync(join(dataDirectory, "member")), ["snap"]);
+  assert.equal(readdirSync(places.walDirectory).length, 1);
 });
 
 test("restore() marks the store as restored", async () => {

@@ -12,7 +12,7 @@
  * docs/spec/etcdutl.md 3.
  */
 
-import { join, resolve } from "node:path";
+import { join, resolve, sep } from "node:path";
 import { type Timers, utf8ToBytes } from "@kvorum/base";
 import type { LogFields } from "@kvorum/command-kit";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
@@ -20,6 +20,7 @@ import {
   type Amendment,
   BBOLT_FILE,
   type BucketName,
+  dataLayout,
   EditedView,
   exportBbolt,
   type FileSystem,
@@ -28,6 +29,7 @@ import {
   RESTORED_PART,
   SnapshotFiles,
   syncParent,
+  tryLockForWriting,
   Wal,
 } from "@kvorum/storage";
 import {
@@ -82,23 +84,31 @@ export interface RestoreOptions {
 const BUILDING_LOG_SUFFIX = ".restore.tmp";
 /** Entries in the root of a freshly created file system. */
 const NO_DATA: ReadonlySet<string> = new Set(["lost+found"]);
+/** The file in `member.tmp` that a running restore has locked. */
+export const RESTORE_LOCK = "restore.lock";
 const TERM = 1;
 /** The WAL segment size of Go members. */
 const SEGMENT_BYTES = 64_000_000;
 
-/** @throws RestoreError with etcd's error message if a target directory is not empty. */
+/** @throws RestoreError with etcd's error message if a target directory has more than a failed restore's files. */
 export function checkTargets(
   options: Pick<RestoreOptions, "fileSystem" | "dataDirectory" | "walDirectory">,
 ): void {
   const { fileSystem, dataDirectory, walDirectory } = options;
   const status = fileSystem.status(dataDirectory);
+  const buildingLog = walDirectory === null ? "" : resolve(walDirectory) + BUILDING_LOG_SUFFIX;
+  const isLeftover = (path: string): boolean =>
+    path === resolve(dataDirectory, RESTORED_PART) ||
+    path === buildingLog ||
+    (buildingLog.startsWith(path + sep) &&
+      fileSystem.list(path).every((name) => isLeftover(join(path, name))));
   const isFree =
     status === null ||
     (status.kind === "directory" &&
-      fileSystem.list(dataDirectory).every((name) => NO_DATA.has(name)));
-  if (!isFree) {
-    throw new RestoreError(`data-dir "${dataDirectory}" not empty or could not be read`);
-  }
+      fileSystem
+        .list(dataDirectory)
+        .every((name) => NO_DATA.has(name) || isLeftover(resolve(dataDirectory, name))));
+  if (!isFree) throw notEmpty(dataDirectory);
   // Unlike etcd, accept an empty directory: a mount point always exists.
   const exists = walDirectory !== null && fileSystem.status(walDirectory) !== null;
   if (exists && !isVacantLogDirectory(fileSystem, walDirectory)) {
@@ -107,8 +117,8 @@ export function checkTargets(
 }
 
 /**
- * Marks the data directory after a failed checksum verification, so that the next restore rejects
- * the directory. This matches Go etcdutl, which leaves a partial copy in the directory.
+ * Marks the data directory after a failed checksum verification, so that a member does not start an
+ * empty cluster in it. The next restore replaces the mark.
  */
 export function leaveMark({
   fileSystem,
@@ -130,7 +140,16 @@ export async function restore(database: RestoreSource, options: RestoreOptions):
   const snapDirectory = join(building, "snap");
   const index = cluster.members.length;
   const voters = cluster.members.map(({ id }) => id);
+  const wasMarked = fileSystem.status(building) !== null;
+  fileSystem.makeDirectory(building);
+  const lockFile = join(building, RESTORE_LOCK);
+  let lock = tryLockForWriting(fileSystem, { ...dataLayout(building), lockFile });
+  if (lock === null) throw new RestoreError(`another restore is writing to ${dataDirectory}`);
   try {
+    // Another restore may have finished since the caller checked the directory.
+    if (fileSystem.status(data.to) !== null) throw notEmpty(options.dataDirectory);
+    for (const name of fileSystem.list(building))
+      if (name !== RESTORE_LOCK) fileSystem.removeTree(join(building, name));
     fileSystem.removeTree(buildingLog);
     fileSystem.makeDirectory(snapDirectory);
     const edited = new EditedView(database.view, { sizeBytes: database.sizeBytes });
@@ -165,14 +184,22 @@ export async function restore(database: RestoreSource, options: RestoreOptions):
     writeLog(options, buildingLog);
     syncWayTo(fileSystem, buildingLog, building);
     fileSystem.syncDirectory(snapDirectory);
-    fileSystem.syncDirectory(building);
     syncParent(fileSystem, dataDirectory);
+    lock.close();
+    lock = null;
+    fileSystem.remove(lockFile);
+    fileSystem.syncDirectory(building);
     publish(fileSystem, [...apart, data]);
   } finally {
+    lock?.close();
     fileSystem.removeTree(building);
     fileSystem.removeTree(buildingLog);
+    if (wasMarked && fileSystem.status(data.to) === null) leaveMark(options);
   }
 }
+
+const notEmpty = (dataDirectory: string) =>
+  new RestoreError(`data-dir "${dataDirectory}" not empty or could not be read`);
 
 function clearBucket(edited: EditedView, bucket: BucketName): void {
   const keys: Uint8Array[] = [];
