@@ -19,6 +19,7 @@ import { FileBatch } from "../files/file-batch.ts";
 import { connectWithout } from "../revocation/administrator.ts";
 import { type ListedMember, protectMembers } from "../revocation/member-guard.ts";
 import { moveAside } from "../revocation/move-aside.ts";
+import { retryIdempotent } from "../revocation/retry.ts";
 import { targetsOf } from "../revocation/targets.ts";
 import { findCluster } from "./ca-source.ts";
 import { defineOfflineRun } from "./offline-run.ts";
@@ -50,10 +51,11 @@ export const run: Run = defineOfflineRun(async (session) => {
 
   // The directory comes first, so that doctor reports a revocation that then fails.
   if (directory !== null) recordInDirectory(directory, keys);
+  const retry = <Result>(step: () => Promise<Result>) => retryIdempotent(step, session.signal);
   for (const { keyId } of keys) {
-    if (!stored.includes(keyId)) await addRecord(client, "revocations", keyId);
+    if (!stored.includes(keyId)) await retry(() => addRecord(client, "revocations", keyId));
   }
-  const missing = await nonEnforcingMembers(session, client, "revocations");
+  const missing = await retry(() => nonEnforcingMembers(session, client, "revocations"));
   const nowMs = session.terminal.wallMs();
   const moves = keys.flatMap((key) =>
     directory ? moveAside(directory, key, remaining, nowMs) : [],
