@@ -1,17 +1,20 @@
 /**
  * Runs a Patroni-managed PostgreSQL cluster on the v2 API and on the Consul API: election,
- * replication, switchover and failover.
+ * replication, switchover and failover. It also restores the member to a time before a failover.
  */
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { chmodSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { promisify } from "node:util";
 import {
   freePorts,
   HANG_LIMIT_MS,
   MemberProcess,
   messageOf,
+  repositoryRoot,
   serverUnderTest,
   skipWithout,
   TemporaryDirectory,
@@ -63,6 +66,67 @@ test("Patroni does the same with the Consul API, and registers the primary as a 
     });
   });
 });
+
+for (const api of ["etcd3", "etcd", "consul"]) {
+  test(`Patroni with ${api} keeps its newer primary through a restore to before the failover`, {
+    skip:
+      typeof server === "string"
+        ? server
+        : missing || (api === "consul" && skipWithoutConsulClient()),
+    timeout,
+  }, async () => {
+    assert.ok(typeof server !== "string");
+    using directory = TemporaryDirectory.create({ name: "patroni-archive" });
+    const consul = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const flags = [
+      "--enable-v2",
+      "--enable-catalog",
+      `--listen-consul-urls=http://${consul}`,
+      `--backup-url=${directory.path}`,
+    ];
+    await using member = await MemberProcess.start({ command: server, flags });
+    const { name, dataDirectory, peerUrl, clientUrl, clientPort } = member;
+    const backup = async (...words: string[]) => {
+      const command = join(repositoryRoot, "bin/kvorum");
+      const env = { ...process.env, ETCDCTL_ENDPOINTS: clientUrl, ETCDCTL_DIAL_TIMEOUT: "60s" };
+      const { stdout } = await promisify(execFile)(command, ["backup", ...words, "-w=json"], {
+        env,
+      });
+      return JSON.parse(stdout);
+    };
+    const host = api === "consul" ? consul : `127.0.0.1:${clientPort}`;
+    await runCluster({ [api]: { host } }, async (ann, ben) => {
+      ann.start();
+      await leads(ann, "create table people as select 'eve' as name");
+      ben.start();
+      await holds(ben, "eve");
+      const { index } = await backup("now");
+      await ann.kill();
+      await leads(ben, "insert into people values ('joe')");
+      await backup("now");
+
+      await member.stop();
+      const { corrections } = await backup(
+        ...["restore", `--from=${directory.path}`, `--index=${index}`, "--replace"],
+        ...[`--name=${name}`, `--data-dir=${dataDirectory}`],
+        ...[`--initial-cluster=${name}=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
+      );
+      assert.match(JSON.stringify(corrections), /people\/leader/);
+      await member.start();
+      ann.start();
+      await leads(ben, "insert into people values ('zoe')");
+      await until(async () => (await ann.sql(PEOPLE)) !== null && (await ann.is("replica")), {
+        limitMs: HANG_LIMIT_MS,
+        what: "ann is a replica",
+      });
+      assert.equal(
+        await ben.sql("select string_agg(distinct name, ' ') from people"),
+        "eve joe zoe",
+      );
+      assert.ok(await ben.is("primary"));
+    });
+  });
+}
 
 /** Patroni needs a Python module for each store. This reads its interpreter from its script. */
 function skipWithoutConsulClient(): string | false {
