@@ -110,3 +110,34 @@ test("a watch fails if the store was restored before its iteration", async () =>
   Object.assign(client, { unary: other.unary.bind(other), stream: other.stream.bind(other) });
   await assert.rejects(firstRevision(watch), { name: "CompactedError", message: /went back/ });
 });
+
+test("an awaited watch or subscription has its start, even if the first read fails", async () => {
+  const etcd = new SmallEtcd();
+  const [{ store }, { store: other }] = [etcd.connect(), etcd.connect()];
+  for (const open of [() => store.watch("k"), () => new Topic(store, "k").subscribe()]) {
+    etcd.onCall = () => {
+      throw new CallFailure({ status: 14, message: "down", isSent: true });
+    };
+    const started = open();
+    let isStarted = false;
+    void started.then(() => (isStarted = true));
+    await etcd.time.advanceSettled(1000);
+    assert.equal(isStarted, false);
+    etcd.onCall = () => {};
+    for (let step = 0; step < 10; step++) await etcd.time.advanceSettled(100);
+    const changes = await started;
+    assert.equal(changes, started);
+    const { revision } = await other.put("k", "new");
+    assert.equal(await firstRevision(changes), revision);
+  }
+});
+
+test("awaiting a watch finishes if its signal is aborted", async () => {
+  const etcd = new SmallEtcd();
+  etcd.silent.add("a:1");
+  const stop = new AbortController();
+  const started = Promise.resolve(etcd.connect().store.watch("k", { signal: stop.signal }));
+  await etcd.time.advanceSettled(0);
+  stop.abort();
+  assert.equal((await (await started).revisions().next()).done, true);
+});

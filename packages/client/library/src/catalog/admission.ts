@@ -2,6 +2,9 @@
 
 import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
 import {
+  ADMISSION_CALL,
+  type AdmissionRequest,
+  type AdmissionResponse,
   CatalogError,
   type CheckerRecord,
   canCheck,
@@ -17,7 +20,7 @@ import {
   NODE_CHECKS,
   splitSecrets,
 } from "@kvorum/catalog";
-import { ClientError, pause } from "@kvorum/transport";
+import { ClientError, type Method, pause } from "@kvorum/transport";
 import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";
 import { readCheckers } from "./lenient-reads.ts";
@@ -115,6 +118,32 @@ export function requireSpace(
   if (spaces.length === 0 || name.service === NODE_CHECKS) return;
   const bytes = estimateBytes(definitionKey(name), utf8ToBytes(encodeDefinition(definition)));
   if (!spaces.some((space) => fitsInto(space, name.service, bytes))) throw catalogFull(name);
+}
+
+const admission: Method<AdmissionRequest, AdmissionResponse> = {
+  path: ADMISSION_CALL,
+  kind: "read",
+  encode: (request) => utf8ToBytes(JSON.stringify(request)),
+  decode: (bytes) => JSON.parse(bytesToUtf8(bytes)),
+};
+
+/**
+ * Asks a member whether it ignores a key that was just written, for lack of memory. Returns false if
+ * the member does not say, as with etcd, an older release or a member without the catalog.
+ */
+export async function isIgnored<Value>(
+  store: Store<Value>,
+  key: string,
+  options: CallOptions,
+): Promise<boolean> {
+  const entries = [{ keyBase64: store.keySpace.key(key).toBase64() }];
+  try {
+    return (await store.unary(admission, { entries }, options)).isIgnored;
+  } catch (error) {
+    if (!(error instanceof ClientError) || options.signal?.aborted || store.closing.aborted)
+      throw error;
+    return false;
+  }
 }
 
 export function catalogFull({ service, id }: InstanceName): CatalogError {

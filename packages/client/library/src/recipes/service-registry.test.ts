@@ -177,3 +177,22 @@ test("a denied registration names the command that permits it", async () => {
     });
   }
 });
+
+for (const options of [{ id: "1" }, { id: "1", checks: [] }]) {
+  test(`a replaced registration with ${JSON.stringify(options)} cannot change or remove its successor`, async (t) => {
+    t.mock.method(process, "emitWarning", () => {});
+    const etcd = new SmallEtcd();
+    const registry = () => new ServiceRegistry(etcd.connect().store);
+    const addresses = async () => (await registry().instances("web")).map(({ address }) => address);
+    const old = await registry().register("web", { address: "old:1" }, options);
+    const [oldLease] = etcd.leases.keys();
+    await registry().register("web", { address: "new:1" }, options);
+    await old.update({ address: "old:1", weight: 0 });
+    await assert.rejects(old.renew(), { code: "Conflict" });
+    assert.deepEqual(await addresses(), ["new:1"]);
+    etcd.endLease(oldLease!);
+    await etcd.time.advanceSettled(30_000);
+    await old.close();
+    assert.deepEqual([await addresses(), etcd.leases.size], [["new:1"], 1]);
+  });
+}

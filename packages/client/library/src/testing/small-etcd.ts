@@ -195,6 +195,8 @@ export class SmallEtcd {
         return pb.encodeStatusResponse({ version: this.version });
       case "Authenticate":
         return pb.encodeAuthenticateResponse({ token: `token ${this.calls.length}` });
+      case "Admission":
+        throw new CallFailure({ status: 12, message: "unknown service", isSent: true });
       default:
         throw new Error(`${path} is not part of this store`);
     }

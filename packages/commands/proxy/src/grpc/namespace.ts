@@ -15,6 +15,8 @@ import { type MessageDescriptor, etcdserverpb as pb, v3electionpb, v3lockpb } fr
 
 /** Validates values against the cluster's schemas. Its messages are JSON. */
 export const SCHEMA_CHECK_PATH = "/kvorum.Schemas/Check";
+/** Its request has the keys in the same field as a schema check. */
+export const CATALOG_ADMISSION_PATH = "/kvorum.Catalog/Admission";
 
 type Transform = (bytes: Uint8Array) => Uint8Array;
 
@@ -118,6 +120,10 @@ export class Namespace {
       passage("Leader", addToName, ({ kv }: v3electionpb.LeaderResponse) => strip(kv)),
       passage("Observe", addToName, ({ kv }: v3electionpb.LeaderResponse) => strip(kv)),
       [SCHEMA_CHECK_PATH, { request: this.#schemaCheck.bind(this), response: (bytes) => bytes }],
+      [
+        CATALOG_ADMISSION_PATH,
+        { request: this.#schemaCheck.bind(this), response: (bytes) => bytes },
+      ],
     ]);
   }
 

@@ -2,7 +2,7 @@
 
 import type { GrpcRoutes } from "@kvorum/http2";
 import { auth, cluster, kv, lease, type Method, maintenance } from "@kvorum/transport";
-import { type Passage, SCHEMA_CHECK_PATH } from "./namespace.ts";
+import { CATALOG_ADMISSION_PATH, type Passage, SCHEMA_CHECK_PATH } from "./namespace.ts";
 import type { RenewedTokens } from "./renewed-tokens.ts";
 import { type CallKind, rawMethod, serveCall, type Upstream } from "./upstream.ts";
 
@@ -30,6 +30,7 @@ const OTHERS: readonly (readonly [string, CallKind])[] = [
   ["/v3electionpb.Election/Resign", "write"],
   ["/grpc.health.v1.Health/Check", "read"],
   [SCHEMA_CHECK_PATH, "read"],
+  [CATALOG_ADMISSION_PATH, "read"],
 ];
 
 /** Path prefixes of the methods that may put or delete keys, or change read permissions. */

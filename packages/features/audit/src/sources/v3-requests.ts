@@ -175,6 +175,7 @@ const methods: { readonly [name: string]: MethodSpec } = {
   Status: READ,
   Hash: READ,
   HashKV: READ,
+  Admission: READ,
 
   AuthEnable: { verb: "auth" },
   AuthDisable: { verb: "auth" },

@@ -41,4 +41,19 @@ test("a registration beyond the memory limit fails, and every other one is serve
   const registry = new ServiceRegistry(etcd);
   await assert.rejects(registry.register("web", instance, { checks: [] }), { code: "Full" });
   await registry.register("other", instance, { checks: [] });
+
+  for (const [service, options] of [
+    ["plain", {}],
+    ["checked", { checks: [] }],
+  ] as const) {
+    const register = () => registry.register(service, instance, { ...options, ttlSeconds: 600 });
+    const results = await Promise.allSettled(Array.from({ length: accepted * 2 + 20 }, register));
+    const failures = results.flatMap((one) => (one.status === "rejected" ? one.reason.code : []));
+    assert.deepEqual(new Set(failures), new Set(["Full"]));
+    const { services: all } = await callApi(url, "GET /services");
+    assert.equal(
+      all.find(({ name }: { name: string }) => name === service).instances,
+      results.length - failures.length,
+    );
+  }
 });

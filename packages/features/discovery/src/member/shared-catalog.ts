@@ -3,6 +3,7 @@ import { CatalogView, memoryLimits } from "@kvorum/catalog";
 import { localClient } from "@kvorum/feature-kit/local-client";
 import { CatalogFollower } from "@kvorum/library/catalog";
 import { type ExtensionHost, processHeap, SharedKey } from "@kvorum/server/extension";
+import { serveAdmission } from "./admission.ts";
 import { type LayoutFlags, layoutOf } from "./flags.ts";
 
 const FOLLOWER = new SharedKey<{ follower: CatalogFollower; stopping: AbortSignal }>(
@@ -34,5 +35,6 @@ export function sharedCatalog(
   });
   host.provide(FOLLOWER, { follower, stopping: host.stopping });
   host.run("follow the catalog", () => follower.run(host.stopping));
+  serveAdmission(host, follower);
   return follower;
 }

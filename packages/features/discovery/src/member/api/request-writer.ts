@@ -5,7 +5,7 @@ import type { Calls } from "@kvorum/feature-kit";
 import { clientOfCaller } from "@kvorum/feature-kit/local-client";
 import type { Etcd } from "@kvorum/library";
 import { type CatalogFollower, CatalogWriter } from "@kvorum/library/catalog";
-import { catchUp } from "./visible-catalog.ts";
+import { ignoresAny } from "../admission.ts";
 
 export class RequestWriter {
   /** Acts as the request's caller. */
@@ -21,11 +21,7 @@ export class RequestWriter {
       system,
       checkers: () => Array.from(view.checkers.values(), ({ value }) => value),
       freeSpace: () => view.freeSpace(),
-      async hasOmitted(name) {
-        if (Object.keys(view.freeSpace()).length === 0) return false;
-        await catchUp(follower, calls, {});
-        return view.isIncomplete && view.revisionOfKey(definitionKey(name)) === 0;
-      },
+      hasOmitted: (name) => ignoresAny(calls.host, follower, [definitionKey(name)]),
     });
   }
 

@@ -49,6 +49,7 @@ const ROUTES: Readonly<Record<Rule, readonly string[]>> = {
     "GET /example/stats",
     "POST /api/v1/logout",
     ...grpc("Schemas", "Check"),
+    ...grpc("Catalog", "Admission"),
     "POST /api/v1/schemas/check",
     ...http("/api/v1/", "GET me", "GET cluster", "GET stats", "GET stats/history", "GET lock-queues", "GET maintenance"),
     ...http("/api/v1/", "POST leases", "GET,DELETE leases/{id}", "POST leases/{id}/renew"),

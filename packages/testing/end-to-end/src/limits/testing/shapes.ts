@@ -12,6 +12,7 @@ const EXEMPT = [
   / \/api\/v1\/(login|logout|me|auth|openapi|problems|cluster|stats|maintenance|rpc|snapshot|audit|doctor|callers|backups|revisions)/,
   // Keeping or releasing a lease, a lock or a registration
   /LeaseKeepAlive|\/(renew|beat|destroy|deregister)|check\/(pass|warn|fail|update)/,
+  /^Catalog\/Admission/,
   /DELETE \/api\/v1\/(services|nodes)/,
 ];
 
