@@ -32,9 +32,13 @@ test("no word of a command line is dropped", async () => {
     ["defrag b:1", 128, /unexpected argument "b:1"/],
     ["watch a b c", 128, /unexpected argument "c".* must follow --/],
     ["watch -i a", 128, /takes no arguments/],
+    ["watch -i --prefix", 128, /takes no arguments or watch options/],
     ["auth enabel", 1, /unknown command "enabel" for "etcdctl auth".*\tenable/s],
     ["auth -- enable", 128, /unexpected argument "enable"/],
     ["set /k two words", 1, /put it in quotes/],
+    ["-o xml ls", 1, /Unsupported output format: xml/],
+    ["set --swap-with-value= /k v", 1, /--swap-with-value must not be empty/],
+    ["rm --with-value= /k", 1, /--with-value must not be empty/],
     ["rm /a /b", 1, /unexpected argument "\/b"/],
   ] as const) {
     const { exit, stdout, stderr } = await runWords(line.split(" "));

@@ -35,8 +35,11 @@ export async function run(call: CommandCall): Promise<number> {
   };
   checkWatchEnvironment(environment);
   const isInteractive = flags.bool("interactive");
-  if (isInteractive && args.length > 0) {
-    throw badArguments("watch --interactive takes no arguments; it reads its requests from stdin");
+  const hasOptions = watchFlags.some(({ name }) => name !== "interactive" && flags.isChanged(name));
+  if (isInteractive && (args.length > 0 || hasOptions)) {
+    throw badArguments(
+      "watch --interactive takes no arguments or watch options; it reads its requests from stdin",
+    );
   }
   const given = isInteractive ? null : watchArguments(args, flags.dashAt, environment);
   return await withSession(

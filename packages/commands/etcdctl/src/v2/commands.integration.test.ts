@@ -49,7 +49,7 @@ set --swap-with-value one /t three
 set --swap-with-index 1 /t four
 set --swap-with-value x --swap-with-index 1 /t four
 set --swap-with-value x /none one
-set --swap-with-value "" /t five
+set /t five
 rm --with-value one /t
 rm --with-index 1 /t
 rm --with-value five /t
@@ -110,8 +110,6 @@ set /html <a&b>
 -o json set /quote say_"x"
 set /u größe
 -o json get /u
--o xml get /u
--o xml mkdir /xml
 -o simple get /u
 --output=json get /u
 --output json get /u
@@ -175,7 +173,7 @@ member update zz http://127.0.0.1:9
 `
   .trim()
   .split("\n")
-  .map((line) => line.split(" ").map((word) => (word === '""' ? "" : word.replaceAll("_", " "))));
+  .map((line) => line.split(" ").map((word) => word.replaceAll("_", " ")));
 
 interface Result {
   readonly exit: number | null;

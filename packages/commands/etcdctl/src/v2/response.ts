@@ -75,8 +75,6 @@ export function printResponse(terminal: Terminal, format: string, response: KeyR
       terminal.writeOut(`{${fields.join(",")},"prevNode":${previous}}\n`);
       break;
     }
-    default:
-      terminal.writeError(`Unsupported output format: ${format}\n`);
   }
 }
 

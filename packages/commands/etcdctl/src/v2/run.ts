@@ -7,13 +7,14 @@ import type { Terminal } from "@kvorum/command-kit";
 import { ETCD_VERSION, surplusProblem } from "@kvorum/command-kit";
 import type { V2Command } from "./command.ts";
 import { commands, globalOptions } from "./command-table.ts";
-import { ExitCode, Failure, keyFailure } from "./failures.ts";
+import { ExitCode, Failure, keyFailure, plainFailure } from "./failures.ts";
 import { commandHelp, toolHelp } from "./help.ts";
 import { OptionError, type OptionSpec, Options } from "./options.ts";
 import { openSession } from "./session.ts";
 
 /** The exit code that etcd 2's CLI framework uses for an unknown command. */
 const UNKNOWN_COMMAND = 3;
+const FORMATS = ["simple", "extended", "json"];
 
 export const helpOption: OptionSpec = {
   name: "help",
@@ -96,6 +97,8 @@ async function execute(
     // Subcommands reject a surplus themselves, with etcd's messages.
     const problem = path === command.name ? surplusProblem(command.usage, args, words) : null;
     if (problem !== null) throw keyFailure(ExitCode.BadArguments, problem);
+    const format = globals.text("output");
+    if (!FORMATS.includes(format)) throw plainFailure(`Unsupported output format: ${format}`);
     const run = await command.load!();
     return await run({ session: await openSession(globals, terminal), globals, options, args });
   } catch (error) {
