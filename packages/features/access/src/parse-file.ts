@@ -2,7 +2,7 @@
 
 import { compareBytes, EMPTY_BYTES, quoteText, utf8ToBytes } from "@kvorum/base";
 import { checkName, checkNodeName } from "@kvorum/catalog";
-import { type KeyAndRangeEnd, ofPrefix, RECORD_ROLES, toRequest } from "@kvorum/feature-kit";
+import { isRecordRole, type KeyAndRangeEnd, ofPrefix, toRequest } from "@kvorum/feature-kit";
 import { parseDocument } from "yaml";
 import {
   ACCESS_NAMES,
@@ -35,7 +35,7 @@ export function parseAccessFile(text: string, publishedPrefix: string): AccessSt
     .get("roles")
     .entries()
     .map(([name, role]) => {
-      if (name === ROOT || Object.values(RECORD_ROLES).includes(name))
+      if (name === ROOT || isRecordRole(name))
         throw role.error("is a built-in role, which the file cannot define");
       role.allow(["permissions", "services"]);
       const all = [

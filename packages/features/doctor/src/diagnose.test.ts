@@ -138,6 +138,9 @@ test("a member that cannot enforce the stored revocations or schemas is reported
     diagnosis({ others, after }).findings.map(({ summary }) => summary);
   assert.deepEqual(summaries({ schemas: 0, revokedKeys: 0 }), []);
   assert.deepEqual(summaries({ schemas: 1 }, { schemas: 0 }), []);
+  assert.deepEqual(summaries({ schemas: 9, overflowSchemas: 1 }, { schemas: 8 }), [
+    "m1 cannot enforce schemas beyond 2 MiB",
+  ]);
   assert.deepEqual(summaries({ schemas: 1, revokedKeys: 2 }), [
     "m1 cannot enforce revocations",
     "m1 cannot enforce schemas",

@@ -9,15 +9,25 @@ export const INLINE_VALUE_BYTES = 8 << 10;
 export const INLINE_WORK = 32 << 20;
 /** YAML counts this many times toward `INLINE_VALUE_BYTES`, because it is slow to parse. */
 export const YAML_WEIGHT = 4;
-/** References and patterns can multiply the work, so they also check this deadline. */
+/** References can multiply the work, so the subschemas that one value evaluates are counted too. */
+export const inlineEvaluations = (schemaBytes: number): number =>
+  Math.floor(INLINE_WORK / (schemaBytes + INLINE_VALUE_BYTES));
+/** Checked before each value, pattern and format. */
 export const INLINE_MS = 10;
 /** The length of a string times the size of its pattern. A step takes up to 100 ns. */
 export const INLINE_PATTERN_STEPS = 200_000;
 
-/** The deadline for one value in the worker. YAML takes about 2 s per megabyte. */
+/** The schemas that a thread keeps compiled. They take about 20 times this size. */
+export const COMPILED_SCHEMA_BYTES = 2 << 20;
+
+/** One caller may use all workers but one, so that its slow values delay no other caller. */
+export const MAX_WORKERS = 3;
+/** The deadline for one value in a worker. YAML takes about 2 s per megabyte. */
 export const WORKER_DEADLINE_MS = 10_000;
 export const WORKER_HEAP_MB = 512;
-/** The worker exits after this time without a value, which releases its memory. */
+/** Enough for a recursive schema and the deepest valid value. */
+export const WORKER_STACK_MB = 16;
+/** The workers exit after this time without a value, which releases their memory. */
 export const WORKER_IDLE_MS = 60_000;
 /** The requests that wait for the worker. */
 export const MAX_WAITING_BYTES = 64 << 20;

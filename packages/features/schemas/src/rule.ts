@@ -17,7 +17,8 @@ export interface Rule {
   readonly schema: unknown;
 }
 
-export interface StoredRule extends Rule {
+/** The schema stays in the record, because a parsed one takes several times the memory. */
+export interface StoredRule extends Omit<Rule, "schema"> {
   readonly record: string;
 }
 
@@ -33,24 +34,24 @@ export const recordOf = ({ prefix, values, version, schema }: Rule): string =>
 /** Returns null if the record is not a rule, as after `etcdctl role grant-permission`. */
 export function parseRule(record: string): StoredRule | null {
   try {
-    const { prefix, values, version, schema } = JSON.parse(record) as Rule;
+    const { prefix, values, version } = JSON.parse(record) as Rule;
     const isValid =
       typeof prefix === "string" && VALUE_FORMATS.includes(values) && Number.isInteger(version);
-    return isValid ? { prefix, values, version, schema, record } : null;
+    return isValid ? { prefix, values, version, record } : null;
   } catch {
     return null;
   }
 }
 
 /** Returns the rule that applies to each prefix, ordered by prefix. */
-export function currentRules(records: readonly string[]): StoredRule[] {
-  const rules = records.flatMap((record) => parseRule(record) ?? []);
+export function currentRules(stored: readonly (StoredRule | null)[]): StoredRule[] {
+  const rules = stored.filter((rule) => rule !== null);
   rules.sort((a, b) => a.version - b.version || (a.record < b.record ? -1 : 1));
   const newest = new Map(rules.map((rule) => [rule.prefix, rule]));
   return [...newest.values()].sort((a, b) => (a.prefix < b.prefix ? -1 : 1));
 }
 
-export const covers = ({ prefix }: Rule, key: string): boolean =>
+export const covers = ({ prefix }: Pick<Rule, "prefix">, key: string): boolean =>
   key.startsWith(prefix) && !key.startsWith(RESERVED_PREFIX);
 
 /** Returns the bytes to validate, or null for the empty key of a lock. */
@@ -69,5 +70,5 @@ function consulHeaderOf(key: string, value: Uint8Array): { header: number; sessi
 export const shortened = (name: string): string =>
   quoteText(name.length > MAX_NAME_LENGTH ? `${name.slice(0, MAX_NAME_LENGTH)}...` : name);
 
-export const violationOf = ({ prefix }: Rule, key: string, reason: string): string =>
+export const violationOf = ({ prefix }: StoredRule, key: string, reason: string): string =>
   `the value of ${shortened(key)} violates the schema of ${shortened(prefix)}: ${reason}`;

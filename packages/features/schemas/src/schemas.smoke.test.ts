@@ -180,6 +180,33 @@ test("while a member is down, set fails only if it changes the schema", async (t
   assert.match(await kvorum("schema", "set", "other/", file), /^1 .*m2 does not respond/s);
 });
 
+test("schemas exceed 2 MiB only once every member is known to enforce them", async (t) => {
+  const flags = await clusterFlags(3);
+  const start = (at: number) => startTestMember(t, { flags: flags[at]! });
+  const [{ etcd, url }] = await Promise.all([start(0), start(1)]);
+  const { kvorum, write } = commands(t, url);
+  const schema = { type: "object", description: "d".repeat(250_000) };
+  const file = write("large.json", JSON.stringify(schema));
+  for (let at = 0; at < 8; at++)
+    await addRecord(
+      etcd.client,
+      "schemas",
+      recordOf({ prefix: `p${at}/`, values: "json", version: 1, schema }),
+    );
+  assert.match(await kvorum("schema", "set", "p0/", file), /^0 .*is unchanged/s);
+  assert.match(await kvorum("schema", "set", "p8/", file), /^1 .*not set.*exceed 2 MiB/s);
+
+  const third = await start(2);
+  assert.match(await kvorum("schema", "set", "p8/", file), /^0 /);
+  await assert.rejects(third.etcd.put("p8/k", "1"), /must be object/);
+  const replacement = write("other.json", JSON.stringify({ ...schema, type: "number" }));
+  assert.match(await kvorum("schema", "set", "p0/", replacement), /^0 /);
+  await third.etcd.put("p0/k", "1");
+  assert.equal((await kvorum("schema", "list")).match(/p\d\//g)?.length, 9);
+  assert.match(await kvorum("schema", "delete", "p8/"), /^0 /);
+  await third.etcd.put("p8/k", "1");
+});
+
 test("an import is validated by another endpoint if the first has no schemas", async (t) => {
   const flags = await clusterFlags(2);
   const [current, earlier] = await Promise.all([

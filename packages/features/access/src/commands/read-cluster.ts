@@ -2,7 +2,7 @@
 
 import { GrpcStatus } from "@kvorum/base";
 import { DEFAULT_LISTING_PREFIX } from "@kvorum/catalog";
-import { adminMethod, RECORD_ROLES } from "@kvorum/feature-kit/command";
+import { adminMethod, isRecordRole } from "@kvorum/feature-kit/command";
 import type { Etcd } from "@kvorum/library";
 import { readCheckers } from "@kvorum/library/catalog";
 import { auth, type Client, ClientError } from "@kvorum/transport";
@@ -10,8 +10,6 @@ import { CERTIFICATE_USERS_CALL } from "../extension.ts";
 import { ACCESS_NAMES, type AccessState, permissionsOf, ROOT, type User } from "../model.ts";
 
 const CONCURRENT_CALLS = 32;
-
-const isRecordRole = (name: string): boolean => Object.values(RECORD_ROLES).includes(name);
 
 export async function readAccess(client: Client): Promise<AccessState> {
   const { roles: roleNames } = await client.unary(auth.roleList, {});

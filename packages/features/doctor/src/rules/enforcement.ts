@@ -7,6 +7,11 @@ import { type Report, reached } from "./rule.ts";
 const KINDS = [
   { value: "revokedKeys", noun: "revocations", effect: "accepts revoked keys" },
   { value: "schemas", noun: "schemas", effect: "accepts values that violate a schema" },
+  {
+    value: "overflowSchemas",
+    noun: "schemas beyond 2 MiB",
+    effect: "accepts values that violate them",
+  },
 ];
 
 export function findUnenforced(evidence: Evidence, report: Report): void {

@@ -46,6 +46,12 @@ export async function nonEnforcingMembers(
   }
 }
 
+/** Whether every member responds, and reads the overflow roles. */
+export async function allMembersReadOverflow(client: Client): Promise<boolean> {
+  const members = await readEnforcement(client, "schemas");
+  return members?.every(({ readsOverflow }) => readsOverflow === true) ?? false;
+}
+
 export async function noteOpenRecords(
   session: Session,
   client: Client,

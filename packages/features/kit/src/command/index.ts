@@ -3,7 +3,14 @@
 export { hasValue, isSuperseded, statesBetween, transactionsOf } from "@kvorum/key-formats/planner";
 export { adminMethod } from "../calls/admin-call.ts";
 export { parsePastTime } from "../parse-time.ts";
-export { addRecord, RECORD_ROLES, readRecords, removeRecord } from "../records/records.ts";
+export {
+  addRecord,
+  isRecordRole,
+  RECORD_ROLES,
+  readRecords,
+  removeRecord,
+  SCHEMA_OVERFLOW_ROLES,
+} from "../records/records.ts";
 export {
   keyFileName,
   keyFilesIn,
@@ -13,7 +20,12 @@ export {
 } from "../records/revocations.ts";
 export { schemaViolations } from "../records/schema-check.ts";
 export { offerOrApply } from "./apply-plan.ts";
-export { isProxyList, nonEnforcingMembers, noteOpenRecords } from "./await-enforcement.ts";
+export {
+  allMembersReadOverflow,
+  isProxyList,
+  nonEnforcingMembers,
+  noteOpenRecords,
+} from "./await-enforcement.ts";
 export { commandLine, connectionWords, suggest } from "./command-line.ts";
 export { clientPerEndpoint } from "./endpoint-clients.ts";
 export { diffLines } from "./line-diff.ts";

@@ -2,13 +2,18 @@
 
 import type { ExtensionHost, MemberReport } from "@kvorum/server/extension";
 import { createMetrics, gauge } from "@kvorum/telemetry";
-import { RECORD_ROLES, type RecordKind } from "./records.ts";
+import { type RecordKind, recordRolesOf } from "./records.ts";
 
 export interface MemberEnforcement {
   readonly name: string;
   /** A member that is `unable` runs Go etcd or an earlier release. */
   readonly state: "enforcing" | "behind" | "unable" | "unreachable";
+  /** Whether the member is known to read the overflow roles. 0.14.0 does not. */
+  readonly readsOverflow?: boolean;
 }
+
+/** A member's status section, which may come from another release. */
+type Section = { authRevision?: unknown; readsOverflow?: unknown } | null | undefined;
 
 export const enforcementCall = (kind: RecordKind): string => `/kvorum.Enforcement/${kind}`;
 
@@ -16,6 +21,10 @@ const GAUGES = {
   revocations: gauge("kvorum_revoked_keys", "Revoked public keys that this member rejects."),
   schemas: gauge("kvorum_schemas", "Stored schemas that this member enforces."),
 };
+const OVERFLOW_GAUGE = gauge(
+  "kvorum_schemas_overflow",
+  "The enforced schemas that are stored beyond the first 2 MiB.",
+);
 
 /**
  * Call it in the `start` of the extension that is named `kind`.
@@ -29,32 +38,48 @@ export function reportEnforcement(
   details?: () => object,
 ): void {
   const { records } = createMetrics(host.metrics, { records: GAUGES[kind] });
-  void host.ready.then(() =>
-    records.readFrom(() => host.replica.role(RECORD_ROLES[kind])?.keyPermission.length ?? 0),
-  );
-  host.publishStatus(() => ({ ...details?.(), authRevision: enforcedRevision() }));
+  const counts = (): number[] =>
+    recordRolesOf(kind).map((name) => host.replica.role(name)?.keyPermission.length ?? 0);
+  const total = (): number => counts().reduce((sum, count) => sum + count);
+  const overflow = (): number => total() - counts()[0]!;
+  const extra =
+    kind === "schemas" ? createMetrics(host.metrics, { overflow: OVERFLOW_GAUGE }) : null;
+  void host.ready.then(() => {
+    records.readFrom(total);
+    extra?.overflow.readFrom(overflow);
+  });
+  host.publishStatus(() => ({
+    ...details?.(),
+    authRevision: enforcedRevision(),
+    readsOverflow: true,
+  }));
   host.serveAdminCall(enforcementCall(kind), async () => {
     const error = await host.replica.readIndex();
     if (error !== null) throw error;
     const { authRevision } = host.replica;
-    const members = (await host.clusterStatus()).map(
-      (report): MemberEnforcement => ({
+    const hasOverflow = overflow() > 0;
+    const members = (await host.clusterStatus()).map((report): MemberEnforcement => {
+      const section = (
+        report.state === "reported" ? report.status.sections[kind] : null
+      ) as Section;
+      return {
         name: report.member.name || report.member.ID.toString(16),
-        state: stateOf(report, kind, authRevision),
-      }),
-    );
+        state: stateOf(report, section, { authRevision, hasOverflow }),
+        readsOverflow: section?.readsOverflow === true,
+      };
+    });
     return { members };
   });
 }
 
 function stateOf(
   report: MemberReport,
-  kind: RecordKind,
-  authRevision: number,
+  section: Section,
+  { authRevision, hasOverflow }: { authRevision: number; hasOverflow: boolean },
 ): MemberEnforcement["state"] {
   if (report.state === "unsupported") return "unable";
   if (report.state === "unreachable" || !report.status.isServing) return "unreachable";
-  const section = report.status.sections[kind] as { authRevision?: unknown } | null | undefined;
+  if (hasOverflow && section?.readsOverflow !== true) return "unable";
   if (typeof section?.authRevision !== "number") return "unable";
   return section.authRevision >= authRevision ? "enforcing" : "behind";
 }

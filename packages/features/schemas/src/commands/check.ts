@@ -1,10 +1,10 @@
 /** `kvorum schema check` */
 
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
-import { defineRun, isProxyList, readRecords } from "@kvorum/feature-kit/command";
+import { defineRun, isProxyList } from "@kvorum/feature-kit/command";
 import { cluster } from "@kvorum/transport";
-import { currentRules, type Rule } from "../rule.ts";
 import { ruleOfArguments } from "./schema-file.ts";
+import { readRules } from "./stored-rules.ts";
 import { checkStored, findingsText } from "./stored-values.ts";
 
 export const run = defineRun(async (session) => {
@@ -19,7 +19,7 @@ export const run = defineRun(async (session) => {
       ExitCode.Error,
       "the endpoint is a gRPC proxy; set --endpoints to the members",
     );
-  const rules: Rule[] = given ?? currentRules(await readRecords(client, "schemas"));
+  const rules = given ?? (await readRules(client));
   if (
     scope !== "" &&
     !rules.some(({ prefix }) => prefix.startsWith(scope) || scope.startsWith(prefix))

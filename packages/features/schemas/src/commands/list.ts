@@ -1,10 +1,12 @@
 /** `kvorum schema list` */
 
-import { defineRun, readRecords } from "@kvorum/feature-kit/command";
-import { currentRules } from "../rule.ts";
+import { defineRun } from "@kvorum/feature-kit/command";
+import type { Rule } from "../rule.ts";
+import { readRules } from "./stored-rules.ts";
 
 export const run = defineRun(async (session) => {
-  const rules = currentRules(await readRecords((await session.etcd()).client, "schemas"));
+  const stored = await readRules((await session.etcd()).client);
+  const rules = stored.map(({ record }) => JSON.parse(record) as Rule);
   const schemas = rules.map(({ prefix, values, schema }) => ({ prefix, values, schema }));
   const rows = rules.map(({ prefix, values, schema }) => [
     prefix,

@@ -5,11 +5,12 @@ import { decodeTextFile, messageOf } from "@kvorum/base";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import { MAX_SCHEMA_BYTES } from "../limits.ts";
-import { RESERVED_PREFIX, type Rule, VALUE_FORMATS } from "../rule.ts";
-import { compile } from "../validation/compile.ts";
+import { RESERVED_PREFIX, type Rule, recordOf, type StoredRule, VALUE_FORMATS } from "../rule.ts";
+import { checkSchema } from "../validation/check-schema.ts";
+import { parseJson, parseYaml } from "../validation/documents.ts";
 import { libraries } from "../validation/libraries.ts";
 
-export function ruleOfArguments(session: Session): Rule {
+export function ruleOfArguments(session: Session): Rule & StoredRule {
   const [prefix, path] = session.args as [string, string];
   if (prefix === "") throw badArguments("the prefix is empty");
   if (prefix.startsWith(RESERVED_PREFIX))
@@ -17,26 +18,23 @@ export function ruleOfArguments(session: Session): Rule {
   const values = VALUE_FORMATS.find((one) => one === session.flags.string("values"));
   if (values === undefined) throw badArguments("--values must be json or yaml");
   try {
-    const text = decodeTextFile(readFileSync(path));
-    const schema: unknown = /\.ya?ml$/i.test(path)
-      ? libraries.yaml().parse(text)
-      : JSON.parse(text);
+    const schema = parseSchema(path, decodeTextFile(readFileSync(path)));
     if (Buffer.byteLength(JSON.stringify(schema)) > MAX_SCHEMA_BYTES)
       throw new Error(`the schema exceeds ${MAX_SCHEMA_BYTES >> 10} KiB`);
-    const warnings = new Set<string>();
-    compile({ schema, values }, { warn: (message) => warnings.add(message) });
-    for (const warning of warnings)
-      session.note(`${path}: ${warning.replace("strict mode: ", "")}`);
-    return { prefix, values, version: 1, schema };
+    for (const warning of checkSchema(schema)) session.note(`${path}: ${warning}`);
+    const rule = { prefix, values, version: 1, schema };
+    return { ...rule, record: recordOf(rule) };
   } catch (error) {
-    throw new CommandError(ExitCode.Error, `${path}: ${explained(messageOf(error))}`, error);
+    throw new CommandError(ExitCode.Error, `${path}: ${messageOf(error)}`, error);
   }
 }
 
-function explained(message: string): string {
-  if (message.startsWith("can't resolve reference"))
-    return `${message}. A schema can refer only to its own parts; copy the others into $defs.`;
-  if (message.startsWith("error parsing regexp"))
-    return `${message}. Patterns have RE2's syntax, without lookaround and backreferences.`;
-  return message.replace(/^(unknown format ".*") ignored/, "$1");
+function parseSchema(path: string, text: string): unknown {
+  const isYaml = /\.ya?ml$/i.test(path);
+  // These calls name the position of a syntax error. A schema is not secret.
+  if (isYaml) libraries.yaml().parse(text, { logLevel: "error" });
+  else JSON.parse(text);
+  const parsed = isYaml ? parseYaml(text) : parseJson(text);
+  if (typeof parsed === "string") throw new Error(parsed);
+  return parsed.data;
 }

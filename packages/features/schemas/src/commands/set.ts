@@ -1,20 +1,9 @@
 /** `kvorum schema set` */
 
-import { CommandError, ExitCode } from "@kvorum/command-kit";
-import {
-  addRecord,
-  defineRun,
-  nonEnforcingMembers,
-  noteOpenRecords,
-  readRecords,
-  removeRecord,
-} from "@kvorum/feature-kit/command";
-import type { Client } from "@kvorum/transport";
-import { currentRules, parseRule, type Rule, recordOf } from "../rule.ts";
+import { defineRun, nonEnforcingMembers, noteOpenRecords } from "@kvorum/feature-kit/command";
 import { ruleOfArguments } from "./schema-file.ts";
+import { failure, storeRule } from "./stored-rules.ts";
 import { checkStored, findingsText } from "./stored-values.ts";
-
-const failure = (...lines: string[]) => new CommandError(ExitCode.Error, lines.join("\n"));
 
 const listed = (members: readonly { name: string; reason: string }[]): string[] =>
   members.map(({ name, reason }) => `  ${name} ${reason}`);
@@ -35,7 +24,7 @@ export const run = defineRun(async (session) => {
     session.print({ prefix, changed: false, ...findings }, findingsText(findings));
     throw failure("the schema was not set. Correct these values, or pass --force.");
   }
-  const changed = await store(client, rule);
+  const changed = await storeRule(client, rule);
   const missing = await nonEnforcingMembers(session, client, "schemas");
   // Another client may have written a value since the first check.
   if (changed) findings = await checkStored(session, client, [rule]);
@@ -56,18 +45,3 @@ export const run = defineRun(async (session) => {
   if (findings.violations.length > 0 && !isForced)
     throw failure("the schema is stored, but these values were written before it took effect.");
 });
-
-/** Returns whether the rule has changed. Every write to the auth store makes JWT clients log in again. */
-async function store(client: Client, rule: Rule): Promise<boolean> {
-  const read = async () =>
-    (await readRecords(client, "schemas")).filter((one) => parseRule(one)?.prefix === rule.prefix);
-  const earlier = await read();
-  const [current] = currentRules(earlier);
-  const isSame = current?.record === recordOf({ ...rule, version: current?.version ?? 0 });
-  const record = recordOf({ ...rule, version: (current?.version ?? 0) + (isSame ? 0 : 1) });
-  if (!isSame) await addRecord(client, "schemas", record);
-  for (const one of earlier) if (one !== record) await removeRecord(client, "schemas", one);
-  if (currentRules(await read())[0]?.record !== record)
-    throw failure(`another client has changed the schema of ${rule.prefix} at the same time`);
-  return !isSame;
-}

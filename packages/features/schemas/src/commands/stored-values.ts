@@ -5,7 +5,7 @@ import { count } from "@kvorum/command-kit";
 import { ofPrefix } from "@kvorum/feature-kit";
 import { entriesAt, hasLease, type Session } from "@kvorum/feature-kit/command";
 import type { Client } from "@kvorum/transport";
-import { covers, documentOf, type Rule } from "../rule.ts";
+import { covers, documentOf, type StoredRule } from "../rule.ts";
 import { compileStored } from "../validation/compile.ts";
 
 /** The text output lists at most this many violations. The JSON output lists all. */
@@ -20,7 +20,7 @@ export interface Findings {
 export async function checkStored(
   session: Session,
   client: Client,
-  rules: readonly Rule[],
+  rules: readonly StoredRule[],
   scope = "",
 ): Promise<Findings> {
   const violations: Findings["violations"][number][] = [];
@@ -28,7 +28,7 @@ export async function checkStored(
   for (const rule of rules) {
     const { prefix } = rule;
     if (!prefix.startsWith(scope) && !scope.startsWith(prefix)) continue;
-    const validate = compileStored(rule);
+    const validate = compileStored(rule.record);
     const keys = ofPrefix(utf8ToBytes(scope.length > prefix.length ? scope : prefix));
     for await (const entry of entriesAt(client, keys, 0)) {
       const key = bytesToText(entry.key);

@@ -71,13 +71,13 @@ async function dryRun(
   enforcer.waitingBytes += sizeBytes;
   try {
     for (const check of checks) {
-      const violation = await enforcer.thread.validate(check, requester);
+      const violation = await enforcer.pool.validate(check, requester);
       if (violation !== null) violations.push(violation);
     }
   } finally {
     enforcer.waitingBytes -= sizeBytes;
   }
-  return { hasSchemas: ruleSet.rules.length > 0, violations };
+  return { hasSchemas: !ruleSet.isEmpty, violations };
 }
 
 function parseWrites(body: unknown): Write[] {

@@ -59,13 +59,13 @@ export class CheckedWrite implements RequestObserver {
     const name = request.principal()?.user || request.peer.address.replace(/:\d+$/, "");
     const requester = { name, isOpen: () => request.isOpen };
     for (const check of checks) {
-      const violation = await this.#enforcer.thread.validate(check, requester);
+      const violation = await this.#enforcer.pool.validate(check, requester);
       if (violation !== null) return violation;
     }
     return null;
   }
 
-  /** A caller that may not write a key neither learns about its schema nor occupies the worker. */
+  /** A caller that may not write a key neither learns about its schema nor occupies a worker. */
   async #authorize(checks: readonly Check[]): Promise<void> {
     const [enforcer, request] = [this.#enforcer, this.#request];
     const { replica } = enforcer.host;

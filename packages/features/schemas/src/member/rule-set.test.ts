@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { textToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { keepingLock } from "@kvorum/key-formats/consul";
 import { WORKER_DEADLINE_MS } from "../limits.ts";
-import { currentRules, type Rule, recordOf } from "../rule.ts";
+import { currentRules, parseRule, type Rule, recordOf } from "../rule.ts";
 import { RuleSet, TOO_SLOW } from "./rule-set.ts";
-import { ValidatorThread } from "./validator-thread.ts";
+import { ValidatorPool } from "./validator-pool.ts";
 
 /** Takes 2^depth steps for nested arrays. */
 const EXPONENTIAL = { type: "array", anyOf: [{ items: { $ref: "#" } }, { items: { $ref: "#" } }] };
@@ -16,7 +16,8 @@ function rulesOf(...rules: Partial<Rule>[]): RuleSet {
   let nowMs = 0;
   const ruleSet = new RuleSet({ monotonicMs: () => nowMs++ / 100, wallMs: () => 0 });
   const base: Rule = { prefix: "", values: "json", version: 1, schema: { type: "number" } };
-  ruleSet.rules = currentRules([...rules.map((one) => recordOf({ ...base, ...one })), "foreign"]);
+  const records = [...rules.map((one) => recordOf({ ...base, ...one })), "foreign"];
+  ruleSet.replace(currentRules(records.map(parseRule)));
   Array.from(ruleSet.prepare());
   return ruleSet;
 }
@@ -68,30 +69,47 @@ test("work that could block the member is left to the worker", () => {
   }
 });
 
-test("the worker serves callers in turn, skips those that left, and stops at the deadline", async (t) => {
+function startPool(t: TestContext) {
   const time = new FakeTime();
-  const thread = new ValidatorThread(time);
-  t.after(() => thread.close());
-  // The worker does not keep the process alive.
+  const pool = new ValidatorPool(time);
+  t.after(() => pool.close());
+  // The workers do not keep the process alive.
   const keepAlive = setInterval(() => {}, 1000);
   t.after(() => clearInterval(keepAlive));
   const rules = rulesOf({ schema: EXPONENTIAL });
-  const order: string[] = [];
+  const finished: string[] = [];
   const validate = (name: string, value: string, isOpen = true) =>
-    thread
+    pool
       .validate(checks(rules, "k", value)[0]!, { name, isOpen: () => isOpen })
-      .finally(() => order.push(name));
-  const results = [NESTED, "[]", "[]"].map((value) => validate("busy", value));
-  results.push(validate("other", "1"));
-  const left = assert.rejects(validate("left", NESTED, false), /canceled/);
-  time.advance(WORKER_DEADLINE_MS);
-  const [slow, first, second, other] = await Promise.all(results);
-  await left;
-  assert.match(slow!, /took more than 10 s/);
-  assert.deepEqual([first, second], [null, null]);
-  assert.match(other!, /must be array/);
-  assert.deepEqual(
-    order.filter((name) => name !== "left"),
-    ["busy", "busy", "other", "busy"],
-  );
+      .finally(() => finished.push(name));
+  return { time, validate, finished };
+}
+
+test("a slow value delays no other value, and stops at the deadline", async (t) => {
+  const { time, validate, finished } = startPool(t);
+  const slow = validate("caller", NESTED);
+  assert.equal(await validate("caller", "[]"), null);
+  await time.advanceSettled(WORKER_DEADLINE_MS - 1);
+  assert.equal(finished.length, 1);
+  time.advance(1);
+  assert.match((await slow)!, /took more than 10 s/);
+});
+
+test("a worker validates the deepest valid value against a recursive schema", async (t) => {
+  const deep = `${"[".repeat(1000)}${"]".repeat(1000)}`;
+  assert.equal(inline(rulesOf({ schema: EXPONENTIAL }), "k", deep), TOO_SLOW);
+  assert.equal(await startPool(t).validate("caller", deep), null);
+});
+
+test("a caller cannot occupy all workers, and its values share their deadline's time", async (t) => {
+  const { time, validate, finished } = startPool(t);
+  const results = [NESTED, NESTED, "[]"].map((value) => validate("busy", value));
+  assert.match((await validate("other", "1"))!, /must be array/);
+  await assert.rejects(validate("left", NESTED, false), /canceled/);
+  await time.advanceSettled(2 * WORKER_DEADLINE_MS - 1);
+  assert.deepEqual(finished, ["other", "left"]);
+  time.advance(1);
+  const [first, second, third] = await Promise.all(results);
+  assert.match(`${first} ${second}`, /took more than 10 s.*took more than 10 s/);
+  assert.equal(third, null);
 });

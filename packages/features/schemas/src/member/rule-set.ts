@@ -7,11 +7,14 @@ import {
   INLINE_SCHEMA_BYTES,
   INLINE_VALUE_BYTES,
   INLINE_WORK,
+  inlineEvaluations,
   YAML_WEIGHT,
 } from "../limits.ts";
 import { covers, documentOf, type StoredRule, violationOf, type Write } from "../rule.ts";
-import { compileStored, type Validate } from "../validation/compile.ts";
+import { compileStored } from "../validation/compile.ts";
+import { TOO_DEEP } from "../validation/documents.ts";
 import { libraries } from "../validation/libraries.ts";
+import { ValidatorCache } from "../validation/validator-cache.ts";
 
 /** One value that one rule covers. */
 export interface Check {
@@ -24,35 +27,48 @@ export interface Check {
 export const TOO_SLOW: unique symbol = Symbol("too slow for the member's thread");
 
 export class RuleSet {
-  rules: readonly StoredRule[] = [];
   readonly #clock: Clock;
-  /** By record. */
-  readonly #validators = new Map<string, Validate>();
+  readonly #validators = new ValidatorCache((record) =>
+    compileStored(record, {
+      beforeSteps: this.#beforeSteps,
+      maxEvaluations: inlineEvaluations(record.length),
+    }),
+  );
+  #byPrefix = new Map<string, StoredRule>();
+  /** The distinct lengths of the prefixes, in ascending order. */
+  #lengths: number[] = [];
+  #hasLibraries = false;
   #deadlineMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Loads the libraries and compiles the small schemas, one per step. */
+  get isEmpty(): boolean {
+    return this.#byPrefix.size === 0;
+  }
+
+  /** @param rules - at most one for each prefix. */
+  replace(rules: readonly StoredRule[]): void {
+    this.#byPrefix = new Map(rules.map((rule) => [rule.prefix, rule]));
+    this.#lengths = [...new Set(rules.map(({ prefix }) => prefix.length))].sort((a, b) => a - b);
+  }
+
+  /** Loads the libraries, one per step. Until then, all values go to the workers. */
   *prepare(): Generator<void, void> {
-    for (const record of this.#validators.keys()) {
-      if (!this.rules.some((rule) => rule.record === record)) this.#validators.delete(record);
-    }
-    for (const rule of this.rules) {
-      if (rule.record.length > INLINE_SCHEMA_BYTES || this.#validators.has(rule.record)) continue;
-      for (const load of Object.values(libraries)) yield void load();
-      const validate = compileStored(rule, { beforeSteps: this.#beforeSteps });
-      this.#validators.set(rule.record, validate);
-    }
+    for (const load of Object.values(libraries)) yield void load();
+    this.#hasLibraries = true;
   }
 
   checksOf(writes: readonly Write[]): Check[] {
     const checks: Check[] = [];
     for (const write of writes) {
       const key = bytesToText(write.key);
-      for (const rule of this.rules) {
-        const document = covers(rule, key) ? documentOf(key, write) : null;
+      for (const length of this.#lengths) {
+        if (length > key.length) break;
+        const rule = this.#byPrefix.get(key.slice(0, length));
+        if (rule === undefined || !covers(rule, key)) continue;
+        const document = documentOf(key, write);
         if (document !== null) checks.push({ rule, write, key, document });
       }
     }
@@ -63,20 +79,24 @@ export class RuleSet {
   validateInline(checks: readonly Check[]): string | null | typeof TOO_SLOW {
     let [bytes, work] = [0, 0];
     for (const { rule, document } of checks) {
+      if (rule.record.length > INLINE_SCHEMA_BYTES) return TOO_SLOW;
       bytes += document.length * (rule.values === "yaml" ? YAML_WEIGHT : 1);
       work += document.length * rule.record.length;
     }
-    if (bytes > INLINE_VALUE_BYTES || work > INLINE_WORK) return TOO_SLOW;
+    if (!this.#hasLibraries || bytes > INLINE_VALUE_BYTES || work > INLINE_WORK) return TOO_SLOW;
     this.#deadlineMs = this.#clock.monotonicMs() + INLINE_MS;
     try {
       for (const { rule, key, document } of checks) {
-        const reason = this.#validators.get(rule.record)?.(document);
-        if (reason === undefined) return TOO_SLOW;
+        this.#beforeSteps(1);
+        const reason = this.#validators.get(rule.record)(document);
+        // A worker has a larger stack.
+        if (reason === TOO_DEEP) return TOO_SLOW;
         if (reason !== null) return violationOf(rule, key, reason);
       }
       return null;
     } catch (error) {
-      if (error === TOO_SLOW) return TOO_SLOW;
+      if (error === TOO_SLOW || error instanceof libraries.jsonSchema().MaxEvaluationsError)
+        return TOO_SLOW;
       throw error;
     }
   }

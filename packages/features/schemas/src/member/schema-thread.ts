@@ -1,14 +1,11 @@
-/** The entry point of the worker that validates large values. */
+/** The entry point of a worker that validates large values. */
 
 import { parentPort } from "node:worker_threads";
-import { parseRule } from "../rule.ts";
-import { compileStored, type Validate } from "../validation/compile.ts";
+import { compileStored } from "../validation/compile.ts";
+import { ValidatorCache } from "../validation/validator-cache.ts";
 
-const MAX_CACHED_RULES = 256;
-const validators = new Map<string, Validate>();
+const validators = new ValidatorCache(compileStored);
 
 parentPort!.on("message", ({ record, document }: { record: string; document: Uint8Array }) => {
-  if (validators.size > MAX_CACHED_RULES) validators.clear();
-  const validate = validators.getOrInsertComputed(record, () => compileStored(parseRule(record)!));
-  parentPort!.postMessage(validate(document));
+  parentPort!.postMessage(validators.get(record)(document));
 });

@@ -7,17 +7,17 @@ import { canWrite } from "./writes.ts";
 
 export function start(host: ExtensionHost): void {
   const enforcer = new Enforcer(host);
-  const isActive = (): boolean => enforcer.current().rules.length > 0;
+  const isActive = (): boolean => !enforcer.current().isEmpty;
   host.intercept(
     (request) =>
       canWrite(request.method) && isActive() ? new CheckedWrite(enforcer, request) : undefined,
     { isActive },
   );
   reportEnforcement(host, "schemas", () => {
-    // Compile a new schema before the first write needs it.
+    // Load the validator before the first write needs it.
     enforcer.current();
     return host.replica.authRevision;
   });
   serveDryRun(enforcer);
-  host.onStop(() => enforcer.thread.close());
+  host.onStop(() => enforcer.pool.close());
 }

@@ -1,49 +1,53 @@
 /** Compiles a rule into a function that validates stored bytes. */
 
+import type { SchemaObject, ValidationOptions } from "@cfworker/json-schema";
 import { messageOf } from "@kvorum/base";
-import type { Ajv, AnySchema, ErrorObject, Format, Options } from "ajv";
-import { type Rule, shortened } from "../rule.ts";
+import type { RE2JS } from "re2js";
+import type { Rule } from "../rule.ts";
+import { parseJson, parseYaml, TOO_DEEP } from "./documents.ts";
 import { libraries } from "./libraries.ts";
+import { reasonOf } from "./reasons.ts";
+import { SchemaTree } from "./schema-tree.ts";
+import { UniqueItems } from "./unique-items.ts";
 
 /** Returns why the document is invalid, without quoting a value, or null if it is valid. */
 export type Validate = (document: Uint8Array) => string | null;
 
 export interface CompileOptions {
   /**
-   * Called before each reference, pattern and format, whose work the sizes of the schema and the
-   * value do not bound. It may throw to stop the validation.
+   * Called before each pattern and format, whose work the sizes of the schema and the value do not
+   * bound. It may throw to stop the validation.
    */
   readonly beforeSteps?: (count: number) => void;
-  /** If set, the schema itself is validated, and its unknown keywords are reported. */
-  readonly warn?: (message: string) => void;
+  /** A validation that evaluates more subschemas throws `MaxEvaluationsError`. */
+  readonly maxEvaluations?: number;
 }
 
-const DRAFT_MODULES = new Map([
-  ["json-schema.org/draft-07/schema", "ajv"],
-  ["json-schema.org/draft/2019-09/schema", "ajv/dist/2019"],
-  ["json-schema.org/draft/2020-12/schema", "ajv/dist/2020"],
-]);
-/** The standard's formats that `ajv-formats` lacks. They accept any string. */
+/** The validator knows these formats, but `ajv-formats` does not. They accept any string. */
 const UNCHECKED_FORMATS = ["idn-email", "idn-hostname", "iri", "iri-reference"];
-/** Starts each function that ajv generates. `self` is the Ajv instance. */
-const FUNCTION_START = "let vErrors = null;";
+/** OpenAPI's formats for numbers. The validator applies `format` only to strings. */
+const NUMBER_FORMATS = new Map<unknown, SchemaObject>([
+  ["int32", { multipleOf: 1, minimum: -(2 ** 31), maximum: 2 ** 31 - 1 }],
+  ["int64", { multipleOf: 1 }],
+]);
 
-const utf8 = new TextDecoder("utf-8", { fatal: true });
+/** Keeps a byte order mark, which YAML allows and JSON does not. */
+const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** @throws Error if the schema is invalid or unsupported. */
+/** @throws Error if the schema is unsupported. `checkSchema` finds the other mistakes. */
 export function compile(
   { schema, values }: Pick<Rule, "schema" | "values">,
-  { beforeSteps = () => {}, warn }: CompileOptions = {},
+  { beforeSteps = () => {}, maxEvaluations = Number.POSITIVE_INFINITY }: CompileOptions = {},
 ): Validate {
-  if (
-    typeof schema !== "boolean" &&
-    (typeof schema !== "object" || !schema || Array.isArray(schema))
-  )
-    throw new Error("a schema must be an object");
-  const { $schema, $async, ...keywords }: Record<string, unknown> =
-    typeof schema === "boolean" ? { allOf: [schema] } : { ...schema };
-  if ($async) throw new Error("$async is not supported");
-  const validate = createAjv($schema, beforeSteps, warn).compile(keywords as AnySchema);
+  const tree = new SchemaTree(schema);
+  tree.followReferences();
+  const uniqueItems = new UniqueItems();
+  for (const node of tree.nodes.keys()) rewrite(node, uniqueItems);
+  const validator = tree.validator({
+    formats: guardedFormats(beforeSteps),
+    regExp: linearEngine(beforeSteps),
+    maxEvaluations,
+  });
   const parse = values === "yaml" ? parseYaml : parseJson;
   return (document) => {
     let text: string;
@@ -55,127 +59,77 @@ export function compile(
     try {
       const parsed = parse(text);
       if (typeof parsed === "string") return parsed;
-      return validate(parsed.data) ? null : reasonOf(validate.errors!);
+      const { data } = parsed;
+      return uniqueItems.during(data, () =>
+        validator.is(data) ? null : reasonOf(validator.validate(data).errors, validator, tree.root),
+      );
     } catch (error) {
-      if (error instanceof RangeError) return "it is nested too deeply";
+      if (error instanceof RangeError) return TOO_DEEP;
       throw error;
     }
   };
 }
 
-/** Like `compile`, but a rule that cannot be compiled rejects every value. */
-export function compileStored(rule: Rule, options?: CompileOptions): Validate {
+/** Like `compile`, but for a stored record. A rule that cannot be compiled rejects every value. */
+export function compileStored(record: string, options?: CompileOptions): Validate {
   try {
-    return compile(rule, options);
+    return compile(JSON.parse(record) as Rule, options);
   } catch (error) {
     return () => `the stored schema is invalid (${messageOf(error)}); set it again`;
   }
 }
 
-function createAjv(
-  draft: unknown,
-  beforeSteps: (count: number) => void,
-  warn: CompileOptions["warn"],
-): Ajv {
-  const module =
-    draft === undefined
-      ? "ajv/dist/2020"
-      : DRAFT_MODULES.get(String(draft).replace(/^https?:\/\/|#$/g, ""));
-  if (module === undefined)
-    throw new Error("$schema must name JSON Schema draft 7, 2019-09 or 2020-12");
-  const options: Options = {
-    strict: false,
-    strictNumbers: true,
-    strictSchema: "log",
-    validateSchema: warn !== undefined,
-    logger: warn ? { log: warn, warn, error: warn } : false,
-    ownProperties: true,
-    inlineRefs: false,
-    formats: guardedFormats(beforeSteps),
-    code: {
-      regExp: linearEngine(beforeSteps),
-      process: (code) => code.replace(FUNCTION_START, "self.beforeSteps(1);$&"),
-    },
+/** Replaces the keywords that the validator lacks or evaluates too slowly. */
+function rewrite(node: SchemaObject, uniqueItems: UniqueItems): void {
+  const add = (subschema: SchemaObject): void => {
+    node.allOf = [...(node.allOf ?? []), subschema];
   };
-  return Object.assign(new (libraries.ajv(module))(options), { beforeSteps });
+  if (node.uniqueItems === true) {
+    delete node.uniqueItems;
+    add(uniqueItems.subschema());
+  }
+  const range = NUMBER_FORMATS.get(node.format);
+  if (range !== undefined) add({ ...range });
+  // OpenAPI 3.0's way to allow null.
+  if (node["nullable"] === true && node.type !== undefined)
+    node.type = [node.type, "null" as const].flat();
+}
+
+/** @throws Error if the pattern does not have RE2's syntax. */
+export function compilePattern(source: string): RE2JS {
+  const engine = libraries.re2js();
+  return engine.compile(engine.translateRegExp(source));
 }
 
 /** A backtracking engine could take exponential time on a client's value. */
-function linearEngine(beforeSteps: (count: number) => void) {
-  const engine = (source: string) => {
-    const RE2JS = libraries.re2js();
-    const pattern = RE2JS.compile(RE2JS.translateRegExp(source));
-    const size = pattern.programSize();
-    return {
-      test(text: string) {
-        beforeSteps(size * text.length);
-        return pattern.test(text);
-      },
-      // ajv shares the patterns that have the same name.
-      toString: () => source,
-    };
-  };
-  return Object.assign(engine, { code: "re2js" });
+function linearEngine(
+  beforeSteps: (count: number) => void,
+): NonNullable<ValidationOptions["regExp"]> {
+  const patterns = new Map<string, RE2JS>();
+  return (source) => ({
+    test(text: string) {
+      const pattern = patterns.getOrInsertComputed(source, compilePattern);
+      beforeSteps(pattern.programSize() * text.length);
+      return pattern.test(text);
+    },
+  });
 }
 
 /** The formats use backtracking patterns, some of which take quadratic time. */
-function guardedFormats(beforeSteps: (count: number) => void): Record<string, Format> {
-  const guarded = (format: Format): Format => {
+function guardedFormats(
+  beforeSteps: (count: number) => void,
+): Record<string, (text: string) => boolean> {
+  const formats: Record<string, (text: string) => boolean> = {};
+  for (const [name, format] of Object.entries(libraries.formats())) {
     const test: unknown =
       typeof format === "object" && "validate" in format ? format.validate : format;
-    if (test === true || (format as { type?: string }).type === "number") return format;
-    return (text: string) => {
+    if (test === true || (format as { type?: string }).type === "number") continue;
+    formats[name] = (text) => {
       beforeSteps(text.length ** 2 / 16);
       return test instanceof RegExp ? test.test(text) : (test as (one: string) => boolean)(text);
     };
-  };
+  }
   // The deprecated, nonstandard `url` takes exponential time.
-  const { url: _, ...formats } = libraries.formats();
-  return Object.fromEntries([
-    ...Object.entries(formats).map(([name, format]) => [name, guarded(format)]),
-    ...UNCHECKED_FORMATS.map((name) => [name, true]),
-  ]);
-}
-
-/** The parsers' own messages quote the text. */
-function parseJson(text: string): { data: unknown } | string {
-  try {
-    return { data: JSON.parse(text) };
-  } catch {
-    return "it is not valid JSON";
-  }
-}
-
-function parseYaml(text: string): { data: unknown } | string {
-  const { isScalar, parseDocument, visit } = libraries.yaml();
-  // The parser's own check for duplicate keys takes quadratic time.
-  const document = parseDocument(text, { merge: true, uniqueKeys: false, logLevel: "error" });
-  const [error] = document.errors;
-  if (error) return `it is not valid YAML (line ${error.linePos?.[0].line ?? 1})`;
-  let hasDuplicate = false;
-  visit(document, {
-    Map(_, { items }) {
-      const keys = new Set(items.map(({ key }) => (isScalar(key) ? key.value : key)));
-      hasDuplicate ||= keys.size < items.length;
-    },
-  });
-  if (hasDuplicate) return "it has a duplicate YAML key";
-  try {
-    return { data: document.toJS() };
-  } catch {
-    return "it has an undefined YAML alias, or too many aliases";
-  }
-}
-
-function reasonOf(errors: readonly ErrorObject[]): string {
-  // The errors of the branches of anyOf and oneOf come first. That of `if` names no rule.
-  const { instancePath, keyword, message, params } = errors.findLast(
-    (one) => one.keyword !== "if",
-  )!;
-  const name: unknown =
-    params["additionalProperty"] ?? params["unevaluatedProperty"] ?? params["propertyName"];
-  if (name !== undefined)
-    return `field ${shortened(`${instancePath}/${name}`)} is not allowed (${keyword})`;
-  const subject = instancePath === "" ? "it" : `field ${shortened(instancePath)}`;
-  return `${subject} ${message} (${keyword})`;
+  for (const name of [...UNCHECKED_FORMATS, "url"]) formats[name] = () => true;
+  return formats;
 }
