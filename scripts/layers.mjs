@@ -24,7 +24,7 @@ const feature = (...more) => ({
 const features = {
   "features/access": feature("client/catalog", KEY_FORMATS),
   "features/audit": feature(),
-  "features/backup": feature("tooling/offline", "tooling/archive"),
+  "features/backup": feature("tooling/offline", "tooling/archive", KEY_FORMATS),
   "features/console": {
     ...feature("client/catalog", KUBERNETES_OBJECTS, KEY_FORMATS),
     browser: true,
