@@ -297,6 +297,8 @@ class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryCall {
 
 class ObservedStreamCall extends ObservedCall<StreamCall> implements StreamCall {
   #isPausedByHandler = false;
+  /** A half-close that must not overtake the deferred message. */
+  #heldHalfClose: (() => void) | null = null;
 
   get bufferedBytes(): number {
     return this.call.bufferedBytes;
@@ -322,13 +324,17 @@ class ObservedStreamCall extends ObservedCall<StreamCall> implements StreamCall 
       interception.onResume = () => {
         if (!this.isOpen) return;
         deliver(kept);
+        if (this.isOpen) this.#heldHalfClose?.();
         if (!this.#isPausedByHandler) call.resumeReading();
       };
     });
   }
 
   onHalfClose(callback: () => void): void {
-    this.call.onHalfClose(callback);
+    this.call.onHalfClose(() => {
+      if (this.interception.isDeferred) this.#heldHalfClose = callback;
+      else callback();
+    });
   }
 
   send(message: Uint8Array): boolean {
