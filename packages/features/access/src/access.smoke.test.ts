@@ -73,6 +73,8 @@ async function checkImport(t: TestContext, url: string) {
   const { stdout } = await access("export");
   writeFileSync(path, stdout.slice(0, stdout.indexOf("users:")));
   assert.match((await access("import", path, "--prune", "--apply")).text, /truncated export/);
+  writeFileSync(path, "\n");
+  assert.match((await access("import", path, "--check")).text, /^1 .*the file is empty/s);
   writeFileSync(path, stdout);
   assert.equal((await access("import", path, "--prune", "--check")).exit, 0);
   return stdout;

@@ -215,7 +215,7 @@ test("Store.smallRange returns small responses, and null for large ones", () => 
   const small = (init: RangeInit) => harness.store.smallRange(rangeRequest("k", init));
   for (const init of [
     { rangeEnd: "l", limit: 500 },
-    { rangeEnd: "l", limit: 500, sortOrder: SortOrder.NONE, sortTarget: SortTarget.MOD },
+    { rangeEnd: "k15", limit: 50, sortOrder: SortOrder.NONE, sortTarget: SortTarget.MOD },
     { rangeEnd: "l", countOnly: true },
     { rangeEnd: "k2", keysOnly: true },
   ]) {

@@ -32,7 +32,11 @@ async function importAccess(session: Session): Promise<number> {
   const words = [...(prunes ? ["--prune"] : []), "--apply", ...connectionWords(session)];
   const applyCommand = commandLine("access import", path, words);
   const text = inFile(path, () => decodeTextFile(readFileSync(path)));
-  inFile(path, () => checkComplete(text));
+  inFile(path, () => {
+    // A failed export leaves such a file, which would match any cluster.
+    if (text.trim() === "") throw new Error("the file is empty");
+    checkComplete(text);
+  });
   const etcd = await session.etcd();
   const { client } = etcd;
   const listingPrefix = await readListingPrefix(etcd);
