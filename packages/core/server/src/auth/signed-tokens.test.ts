@@ -256,6 +256,7 @@ test("without a token provider, login fails and no token is valid", async () => 
 
 test("--auth-token-ttl is the lifetime of a JWT, unless the option ttl is set", () => {
   const ttlOf = (options: string) =>
-    signedTokenOptions(`jwt,sign-method=HS256,priv-key=k${options}`, () => new Uint8Array(32), 20)?.ttlSeconds;
+    signedTokenOptions(`jwt,sign-method=HS256,priv-key=k${options}`, () => new Uint8Array(32), 20)
+      ?.ttlSeconds;
   assert.deepEqual([ttlOf(""), ttlOf(",ttl=1m")], [20, 60]);
 });
