@@ -95,8 +95,7 @@ const STEPS: readonly Step[] = [
     severity: "warning",
     summary: "Revocations and new passwords will stop open watches",
     cause: "The new release checks a watch's permission and password again after every change.",
-    advice:
-      "Check that each watcher still has its permission, and that no tool sets unchanged passwords again.",
+    advice: "Check that each watcher still has its permission.",
     heading: "If you use authentication",
   },
   {
