@@ -11,7 +11,7 @@ import { runBatch } from "./batch.mjs";
 import { explore } from "./exploration.mjs";
 import { SEARCHES } from "./searches.mjs";
 
-/** Only detects a hang. A batch takes seconds. */
+/** Only detects a hang. A batch takes seconds, or up to two minutes with real clusters. */
 const TIMEOUT_MS = 10 * 60_000;
 const USAGE = `Usage: npm run explore -- [--minutes N] [--jobs N] [--failures FILE] [SEARCH]...
 
@@ -21,7 +21,8 @@ every search must pass a seed.
   --minutes N      start no further seeds after this time (default: 10)
   --jobs N         the number of concurrent searches (default: 2)
   --failures FILE  keep failing seeds in FILE, and replay them in each run until they pass. A
-                   replay of crash-cycles can pass by chance, so remove its seeds by hand
+                   replay of crash-cycles or operations can pass by chance, so remove their seeds
+                   by hand
 
 Searches: ${SEARCHES.map(({ name }) => name).join(", ")}`;
 

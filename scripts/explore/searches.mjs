@@ -28,12 +28,13 @@ const TABLE = [
   ["proxy-watch", 1, 100, "commands/proxy/src/watch/watch-pairs"],
   ["lease", 0.5, 100, `${STORE}/lease/lessor`, "seed"],
   ["crash-cycles", 2, 2, `${END_TO_END}/durability/durability.integration`, "kills under load"],
+  ["operations", 6, 1, `${END_TO_END}/operations/operations.integration`],
   ["go-v3", 4, 1, `${END_TO_END}/differential/random-requests.integration`],
   ["go-v2", 2, 1, `${END_TO_END}/v2/differential.integration`],
 ];
 
 /** These kill real processes at random moments, so a replay of a failure can pass by chance. */
-const CLEARED_BY_HAND = ["crash-cycles"];
+const CLEARED_BY_HAND = ["crash-cycles", "operations"];
 
 export const SEARCHES = TABLE.map(([name, weight, seedsCount, stem, pattern]) => {
   const file = join(packagesFolder, `${stem}.test.ts`);
