@@ -64,7 +64,7 @@ test("a violation names the field and the rule, but never a value", () => {
   }
 });
 
-test("a value is rejected if common parsers reject it or read it differently", () => {
+test("a value is rejected if common parsers reject it or read it differently", async () => {
   for (const [text, expected] of [
     ["\uFEFF{}", /byte order mark/],
     ['{"a":"text","a":1}', /duplicate JSON key/],
@@ -81,13 +81,13 @@ test("a value is rejected if common parsers reject it or read it differently", (
   assert.match(reason(true, "1: a\n'1': b", "yaml")!, /duplicate YAML key/);
   assert.match(reason(true, "&a [*a]", "yaml")!, /nested too deeply/);
   const validate = compile({ schema: true, values: "json" });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json(), (text) => validate(Buffer.from(text)) === null),
     { seed: 1 },
   );
 });
 
-test("uniqueItems agrees with a comparison of all pairs, also in long lists and under not", () => {
+test("uniqueItems agrees with a comparison of all pairs, also in long lists and under not", async () => {
   const item = fc.jsonValue({ maxDepth: 2 });
   const padding = Array.from({ length: 40 }, (_, at) => ({ padding: at }));
   const reordered = (value: unknown) =>
@@ -111,7 +111,7 @@ test("uniqueItems agrees with a comparison of all pairs, also in long lists and 
     );
     assert.equal(notUnique(long) === null, !expected);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
   // Comparing all pairs would take minutes.
   const list = Array.from({ length: 100_000 }, (_, id) => ({ id }));
   assert.equal(unique(Buffer.from(JSON.stringify([list]))), null);
