@@ -4,7 +4,7 @@ import { accessCommand } from "@kvorum/access/commands";
 import { backupCommand, rejoinCommand } from "@kvorum/backup/commands";
 import { badArguments, type Command } from "@kvorum/command-kit";
 import { agentCommand, nodeCommand, serviceCommand } from "@kvorum/discovery/commands";
-import { doctorCommand, usageCommand } from "@kvorum/doctor/commands";
+import { doctorCommand, statusCommand, usageCommand } from "@kvorum/doctor/commands";
 import { historyCommand, revertCommand } from "@kvorum/history/commands";
 import { memberCommand } from "@kvorum/join/commands";
 import { exportCommand, importCommand, lsCommand } from "@kvorum/key-files/commands";
@@ -39,6 +39,7 @@ const sections: Record<string, readonly Command[]> = {
     certCommand,
     accessCommand,
     { ...memberCommand, subcommands: [...memberCommand.subcommands!, rejoinCommand] },
+    statusCommand,
     doctorCommand,
     topCommand,
     launched("test-server", "Runs members in memory, for tests"),

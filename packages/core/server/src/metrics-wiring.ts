@@ -3,6 +3,7 @@
  * are read at scrape time. The member updates the remaining metrics as events occur.
  */
 
+import { KVORUM_VERSION } from "@kvorum/base";
 import type { GrpcRoutes, Http2Server } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
 import { keptStorePaths } from "@kvorum/storage";
@@ -51,6 +52,7 @@ export function wireMetrics(sources: MetricSources): void {
   metrics.serverId.child(id).set(1);
   metrics.serverVersion.child(member.versions.server).set(1);
   metrics.goVersion.child(process.version).set(1);
+  metrics.release.child(KVORUM_VERSION).set(1);
   for (const { name, stage, isEnabled } of sources.featureGates) {
     metrics.featureEnabled.child(name, stage).set(isEnabled ? 1 : 0);
   }

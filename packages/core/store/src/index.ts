@@ -14,6 +14,7 @@ export { LEASE_GRANT_COST_BYTES as leaseGrantCost, txnCost } from "./apply/quota
 export { decodeV2Request } from "./apply/v2-request.ts";
 export type { Auth } from "./auth/auth.ts";
 export type { PasswordHasher } from "./auth/password-port.ts";
+export type { Denial } from "./auth/permission-checks.ts";
 export { SharedTokens } from "./auth/shared-tokens.ts";
 export { tokenIndex } from "./auth/simple-tokens.ts";
 export type {

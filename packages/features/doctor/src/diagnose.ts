@@ -55,13 +55,24 @@ export interface Diagnosis {
   readonly plan?: MigrationPlan;
 }
 
-export function diagnose(evidence: Evidence): Diagnosis {
+/** The rules that need no observation window, and whose findings concern the cluster's health. */
+export const STATUS_RULES: readonly Rule[] = [
+  availability,
+  certificates,
+  identity,
+  space,
+  consistency,
+  features,
+  backups,
+];
+
+export function diagnose(evidence: Evidence, chosen = RULES): Diagnosis {
   const findings: Finding[] = [];
   const { migration, upgrade } = evidence;
   const rules = [
     ...(upgrade === undefined ? [] : [upgradeRule(upgrade)]),
     ...(migration === undefined
-      ? RULES
+      ? chosen
       : [...migrationRules(migration), availability, space, consistency]),
   ];
   const plan = migration && migrationPlan(evidence, migration);

@@ -1,2 +1,3 @@
 export { diagnosis } from "./member/extension.ts";
+export { denials } from "./member/recent-denials.ts";
 export { settingsReport } from "./member/settings-report.ts";

@@ -5,7 +5,7 @@ import { audit } from "@kvorum/audit";
 import { backup } from "@kvorum/backup";
 import { webConsole } from "@kvorum/console";
 import { catalog, consul, dns } from "@kvorum/discovery";
-import { diagnosis, settingsReport } from "@kvorum/doctor";
+import { denials, diagnosis, settingsReport } from "@kvorum/doctor";
 import { example } from "@kvorum/example";
 import { history } from "@kvorum/history";
 import { join } from "@kvorum/join";
@@ -36,6 +36,7 @@ export const extensions: readonly Extension[] = [
   dns,
   consul,
   diagnosis,
+  denials,
   settingsReport([audit, backup, limits, plainApi]),
   backup,
   example,

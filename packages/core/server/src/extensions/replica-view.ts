@@ -5,7 +5,7 @@ import type { CallContext } from "@kvorum/http2";
 import { type MemberStatus, minLeaseTtlSeconds, type StreamedDatabase } from "@kvorum/member";
 import { type authpb, type etcdserverpb, RequestError } from "@kvorum/proto";
 import type { FileSystem } from "@kvorum/storage";
-import type { KeyBrowser, TxnPreview } from "@kvorum/store";
+import type { Denial, KeyBrowser, TxnPreview } from "@kvorum/store";
 import { withoutBearer } from "../auth/callers.ts";
 import { HttpPasswordCall } from "../auth/http-password-call.ts";
 import {
@@ -267,13 +267,26 @@ export class ReplicaView {
   /** Whether a user has the permissions for a transaction while auth is enabled. */
   permits(username: string, txn: etcdserverpb.TxnRequest): boolean {
     const { auth } = this.#member.store;
+    // This is a query, so a negative result is not a denied request.
+    const { onDenied } = auth;
+    auth.onDenied = null;
     try {
       auth.checkTxn({ username, authRevision: auth.revision }, txn);
       return true;
     } catch (error) {
       if (error instanceof RequestError) return false;
       throw error;
+    } finally {
+      auth.onDenied = onDenied;
     }
+  }
+
+  /**
+   * Sets the only observer of the requests that are denied access to a key or range. Every member
+   * observes a denied write. The observer must not throw or access the store.
+   */
+  observeDenials(observer: (denial: Denial) => void): void {
+    this.#member.store.auth.onDenied = observer;
   }
 
   /** Whether a member has ever been removed from the cluster. */

@@ -151,6 +151,7 @@ export const families = {
   lastIndex: gauge("kvorum_log_last_index", "Index of the last synced log entry, committed or not."),
   peerDialUrl: gauge("kvorum_peer_dial_url", "1 for each URL in --peer-dial-urls, by member name or ID.", "member", "url"),
   lastTerm: gauge("kvorum_log_last_term", "Term of the last synced log entry."),
+  release: gauge("kvorum_release", "Always 1; the label is Kvorum's release.", "version"),
   setting: gauge("kvorum_setting", "The value of a flag that should be equal on all members.", "name"),
   heapLimit: gauge("kvorum_heap_limit_bytes", "Limit of the JavaScript heap's old generation."),
   fullCollections: counter("kvorum_heap_full_collections_total", "Full garbage collections since the member started serving."),

@@ -13,7 +13,7 @@ import type { PutFields } from "../mvcc/mvcc-store.ts";
 import { AuthRecords } from "./auth-records.ts";
 import { AuthRequests, type EntryContext } from "./auth-requests.ts";
 import type { PasswordHasher } from "./password-port.ts";
-import { type LeaseKeys, PermissionChecks, ROOT } from "./permission-checks.ts";
+import { type Denial, type LeaseKeys, PermissionChecks, ROOT } from "./permission-checks.ts";
 import { SimpleTokens } from "./simple-tokens.ts";
 
 export interface AuthOptions {
@@ -29,6 +29,8 @@ export class Auth implements AuthLayer {
   readonly tokens: SimpleTokens;
   /** Called after a reload, which may have skipped logins or dropped tokens. */
   onReload: () => void = () => {};
+  /** Called when a check denies access to a key or range. It must not throw or access the store. */
+  onDenied: ((denial: Denial) => void) | null = null;
   readonly #options: AuthOptions;
   #records: AuthRecords;
   #checks: PermissionChecks;
@@ -65,7 +67,7 @@ export class Auth implements AuthLayer {
     const { leases, passwordHasher, clusterVersion } = this.#options;
     const { tokens } = this;
     const records = new AuthRecords(backend, previous);
-    const checks = new PermissionChecks(records, leases);
+    const checks = new PermissionChecks(records, leases, (denial) => this.onDenied?.(denial));
     const requests = new AuthRequests({ records, checks, tokens, passwordHasher, clusterVersion });
     return { records, checks, requests };
   }

@@ -28,16 +28,25 @@ interface UserRanges {
   readonly write: PermittedRanges;
 }
 
+/** A range that a user was not permitted to access. Its keys are latin1 strings. */
+export interface Denial extends KeySpan {
+  readonly user: string;
+  readonly access: "read" | "write";
+}
+
 const { READ, WRITE, READWRITE } = authpb.PermissionType;
+const NO_RANGES: UserRanges = { read: new PermittedRanges([]), write: new PermittedRanges([]) };
 
 export class PermissionChecks {
   readonly #records: AuthRecords;
   readonly #leases: LeaseKeys;
+  readonly #onDenied: (denial: Denial) => void;
   readonly #ranges = new Map<string, UserRanges>();
   /** The auth revision for which `#ranges` is valid. */
   #rangesRevision = 0;
 
-  constructor(records: AuthRecords, leases: LeaseKeys) {
+  constructor(records: AuthRecords, leases: LeaseKeys, onDenied: (denial: Denial) => void) {
+    this.#onDenied = onDenied;
     this.#records = records;
     this.#leases = leases;
   }
@@ -155,14 +164,20 @@ export class PermissionChecks {
     }
     const ranges = this.#rangesFor(caller);
     if (ranges === null) return;
-    if (!ranges[kind].contains(spanOf(key, rangeEnd))) throw new RequestError("PermissionDenied");
+    const span = spanOf(key, rangeEnd);
+    if (!ranges[kind].contains(span)) this.#deny(caller, kind, span);
   }
 
   #checkKey(caller: Caller, kind: "read" | "write", key: string): void {
     const ranges = this.#rangesFor(caller);
     if (ranges !== null && !ranges[kind].containsKey(key)) {
-      throw new RequestError("PermissionDenied");
+      this.#deny(caller, kind, { begin: key, end: `${key}\0` });
     }
+  }
+
+  #deny({ username: user }: Caller, access: Denial["access"], span: KeySpan): never {
+    this.#onDenied({ user, access, ...span });
+    throw new RequestError("PermissionDenied");
   }
 
   /**
@@ -175,7 +190,8 @@ export class PermissionChecks {
     if (caller.authRevision < revision) throw new RequestError("AuthOldRevision");
     const { username } = caller;
     const user = this.#records.user(username);
-    if (user === undefined) throw new RequestError("PermissionDenied");
+    // A certificate can name a user that does not exist.
+    if (user === undefined) return NO_RANGES;
     if (user.roles.includes(ROOT)) return null;
     if (this.#rangesRevision !== revision) {
       this.#ranges.clear();

@@ -3,9 +3,20 @@ import { DIFFERS_EXIT_CODE } from "@kvorum/feature-kit/command-flags";
 
 export const accessCommand: Command = {
   name: "access",
-  summary: "Keeps users, roles and permissions in a file",
+  summary: "Keeps users, roles and permissions in a file, and explains denials",
   notes: "Needs the root role.",
   subcommands: [
+    {
+      name: "explain",
+      positionals: "<user> <key>",
+      summary: "Shows which role lets a user read a key, or which permission is missing",
+      notes: "Exits with 1 if the access is denied.",
+      flags: [
+        bool("prefix", "check all keys that start with <key>"),
+        bool("write", "check writing instead of reading"),
+      ],
+      load: async () => (await import("./explain.ts")).run,
+    },
     {
       name: "export",
       summary: "Prints the users and roles as YAML or JSON, without passwords",

@@ -1,2 +1,3 @@
 export { doctorCommand } from "./doctor/command.ts";
+export { statusCommand } from "./status/command.ts";
 export { usageCommand } from "./usage/command.ts";

@@ -90,7 +90,7 @@ export class MemberProbe {
     // A gRPC call would wait for the whole command timeout if nothing listens.
     const [{ status, members, error }, readiness] = await Promise.all([
       page.isRefused ? { status: null, members: null, error: page.error } : this.#status(),
-      page.error === null || page.isRefused ? null : this.#get("/readyz", 503),
+      page.error === null || page.isRefused ? null : this.#get("/readyz", [503]),
     ]);
     // A /metrics page alone does not prove that the server is etcd.
     const isReached = status !== null || (metrics !== null && metrics.id !== null);
@@ -116,6 +116,22 @@ export class MemberProbe {
 
   get isKvorum(): boolean {
     return /^kvorum_/m.test(this.metricsPage ?? "");
+  }
+
+  /** The program and its release, as of the last reading. */
+  release(version: string | null): string | null {
+    if (!this.isKvorum) return version && `etcd ${version}`;
+    const [, release = "0.14.0 or earlier"] =
+      /^kvorum_release\{version="(.*)"\}/m.exec(this.metricsPage!) ?? [];
+    return `Kvorum ${release}`;
+  }
+
+  /** Returns why `/health` fails, or null if it succeeds. That includes a linearizable read. */
+  async healthFailure(): Promise<string | null> {
+    const { text, error } = await this.#get("/health", [200, 503]);
+    const [, health, reason] = /^\{"health":"(\w+)"(?:,"reason":"(.*)")?/.exec(text ?? "") ?? [];
+    if (health === undefined) return error ?? "/health is not served";
+    return health === "true" ? null : reason || "/health fails";
   }
 
   /** Whether the member has visible v2 keys or uses v2 auth. Null if it does not serve the v2 API. */
@@ -171,7 +187,7 @@ export class MemberProbe {
     }
   }
 
-  async #get(path: string, expectedStatus = 200) {
+  async #get(path: string, expectedStatuses = [200]) {
     const { flags, signal } = this.#session;
     const sentMs = Date.now();
     try {
@@ -188,7 +204,7 @@ export class MemberProbe {
         ? null
         : ([dateMs - Date.now(), dateMs + 2000 - sentMs] as const);
       return {
-        text: status === expectedStatus ? body.toString() : null,
+        text: expectedStatuses.includes(status) ? body.toString() : null,
         clockOffsetMs,
         error: null,
         isRefused: false,

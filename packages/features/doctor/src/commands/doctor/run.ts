@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { KVORUM_VERSION } from "@kvorum/base";
 import { badArguments, CommandError, ExitCode, errnoText } from "@kvorum/command-kit";
 import { type Block, defineRun, jsonText, type Session } from "@kvorum/feature-kit/command";
-import { EndpointError } from "@kvorum/transport";
 import { type Diagnosis, diagnose } from "../../diagnose.ts";
 import type { Evidence } from "../../evidence/evidence.ts";
 import { withoutKeys } from "../../evidence/write-sample.ts";
 import { type ClusterEvidence, collect } from "./collect.ts";
+import { denialsText } from "./denials.ts";
 
 const EXIT_CODES = { ok: 0, warning: 1, critical: 2, unreachable: 3 } as const;
 
@@ -35,10 +35,8 @@ export const run = defineRun(async (session) => {
     );
   }
   const collected = isOffline
-    ? { evidence: noCluster(), metrics: {} }
-    : await collect(session).catch((error: unknown) => {
-        throw error instanceof EndpointError ? badArguments(error.message) : error;
-      });
+    ? { evidence: noCluster(), metrics: {}, denials: [] }
+    : await collect(session);
   const evidence: Evidence = {
     ...collected.evidence,
     tolerance: flags.counter("tolerance"),
@@ -46,7 +44,8 @@ export const run = defineRun(async (session) => {
     dataDirectory,
   };
   const diagnosis = diagnose(evidence);
-  session.print(diagnosis, reportBlocks(evidence, diagnosis));
+  const { denials } = collected;
+  session.print({ ...diagnosis, denials }, reportBlocks(evidence, diagnosis, denialsText(denials)));
   if (flags.string("bundle") !== "") saveBundle(session, withoutKeys(evidence), collected.metrics);
   return EXIT_CODES[diagnosis.status];
 });
@@ -98,6 +97,7 @@ function saveBundle(session: Session, evidence: Evidence, metrics: object): void
 function reportBlocks(
   { members, dataDirectory }: Evidence,
   { status, checks, findings, plan }: Diagnosis,
+  notes: readonly string[],
 ): Block[] {
   const hasCluster = members.some(({ after }) => after !== null);
   const rows = checks
@@ -128,6 +128,7 @@ function reportBlocks(
       ...commands.map((command) => `              ${command}`),
       "",
     ]),
+    ...notes,
     ...(plan === undefined
       ? []
       : [`Memory:   ${plan.memory}`, `Disk:     ${plan.disk}`, `Way back: ${plan.wayBack}`, ""]),
