@@ -40,6 +40,7 @@ const features = {
   "features/plain-api": feature(),
   "features/pprof": feature(),
   "features/repair": feature("tooling/offline", "tooling/archive"),
+  "features/queues": feature(),
   "features/schemas": feature(KEY_FORMATS),
   "features/setup": feature(),
   "features/space": feature(),

@@ -12,6 +12,7 @@ export type { Access, Accounts, Permission } from "./accounts.ts";
 export type { AtomicView } from "./atomic-work.ts";
 export type { Cluster, MemberInfo } from "./cluster.ts";
 export { type Codec, type JsonOptions, ValueError } from "./codecs.ts";
+export { ConditionFailedError } from "./condition-failed.ts";
 export type { Entry } from "./entry.ts";
 export { Etcd } from "./etcd.ts";
 export type { JsonValidator, StandardSchema } from "./json-validation.ts";
@@ -36,12 +37,14 @@ export { type LiveChange, LiveMap, type LiveOptions } from "./recipes/live-map.t
 export { LiveValue } from "./recipes/live-value.ts";
 export { Mutex } from "./recipes/mutex.ts";
 export {
+  type AckOptions,
   type DeadLetter,
   type NackOptions,
   type PushOptions,
   Queue,
   type QueueItem,
 } from "./recipes/queue.ts";
+export type { QueueCounts } from "./recipes/queue-counts.ts";
 export type { QueueOptions } from "./recipes/queue-retries.ts";
 export { ReadWriteLock } from "./recipes/read-write-lock.ts";
 export type { ReceiptOptions } from "./recipes/receipts.ts";

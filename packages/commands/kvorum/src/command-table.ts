@@ -10,6 +10,7 @@ import { memberCommand } from "@kvorum/join/commands";
 import { exportCommand, importCommand, lsCommand } from "@kvorum/key-files/commands";
 import { kubernetesCommand } from "@kvorum/kubernetes/commands";
 import { topCommand } from "@kvorum/limits/commands";
+import { queueCommand } from "@kvorum/queues/commands";
 import { recoverCommand, repairCommand } from "@kvorum/repair/commands";
 import { schemaCommand } from "@kvorum/schemas/commands";
 import { certCommand, initCommand } from "@kvorum/setup/commands";
@@ -22,6 +23,7 @@ const sections: Record<string, readonly Command[]> = {
     historyCommand,
     revertCommand,
     schemaCommand,
+    queueCommand,
     usageCommand,
     kubernetesCommand,
     launched("etcdctl", "Sends requests to a cluster"),

@@ -22,8 +22,9 @@ import type { Lease } from "../lease.ts";
 import { DEFAULT_CALL_TIMEOUT_MS } from "../limits.ts";
 import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";
-import type { Condition, Operation } from "../transaction.ts";
+import type { Condition, EncodedTransaction, Operation } from "../transaction.ts";
 import { CompactedError, needsReload, WatchRefusedError } from "../watch.ts";
+import type { QueueCounts } from "./queue-counts.ts";
 import { type Fence, FencedWriter, unlessDenied } from "./queue-fence.ts";
 import { chosenIdOf, indexKey, releasingId } from "./queue-ids.ts";
 import { Settlement } from "./queue-settlement.ts";
@@ -94,23 +95,30 @@ export class QueueStorage {
   }
 
   /**
-   * Stores a new item, which becomes available after `delaySeconds`.
+   * Stores a new item, which becomes available after `delaySeconds`. Returns false if `guard` fails.
    *
    * @param item.revision - the revision of a read that precedes this call.
    */
   async add(
     item: { readonly id: string; readonly value: Uint8Array; readonly revision: number },
-    delaySeconds: number,
+    {
+      delaySeconds,
+      guard,
+    }: { readonly delaySeconds: number; readonly guard: EncodedTransaction | null },
     call: CallOptions,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const { id, value, revision } = item;
     const key = `items/${id}`;
     const puts: Operation<Uint8Array>[] = [{ put: key, value }];
     if (delaySeconds > 0) puts.push(await this.#delay(id, delaySeconds, call));
-    const operations = await this.#unlessIdIsTaken(id, puts, call);
+    const adding = await this.#unlessIdIsTaken(id, puts, call);
+    const operations =
+      guard === null ? adding : [{ transaction: { if: [guard.asCondition()], do: adding } }];
+    const resultOf = ([outcome]: readonly unknown[]): boolean =>
+      guard === null || (outcome as { succeeded: boolean }).succeeded;
     const recover = async (fence: Fence | null, options: CallOptions) =>
       (await this.#wasPut(key, revision, fence, options)) || null;
-    await this.#fenced.writeOnce({ revision, operations, resultOf: () => true, recover }, call);
+    return await this.#fenced.writeOnce({ revision, operations, resultOf, recover }, call);
   }
 
   /** If the conditions fail, an item with the chosen ID has existed at some time during the call. */
@@ -226,7 +234,7 @@ export class QueueStorage {
       record: nextAttempt(candidate),
       entry: ownBytes(values.recode(found.item)),
       token,
-      mayBeAcked: false,
+      unknownAck: null,
       settlement: new Settlement(lease, this.#keys.ports.timers, release),
     };
   }
@@ -254,8 +262,12 @@ export class QueueStorage {
     return [{ key: `claims/${id}`, revision: token }];
   }
 
-  /** Deletes an item. Returns false if the claim was lost. */
-  async ack(claim: Claim<unknown>, call: CallOptions): Promise<boolean> {
+  /** Deletes an item, and commits `results` in the same revision. Returns false if the claim was lost. */
+  async ack(
+    claim: Claim<unknown>,
+    results: EncodedTransaction | null,
+    call: CallOptions,
+  ): Promise<boolean> {
     const { id } = claim;
     try {
       const { result, ambiguous } = await this.#keys.transact(
@@ -266,20 +278,24 @@ export class QueueStorage {
             { delete: `items/${id}` },
             { delete: `attempts/${id}` },
             ...releasingId(id),
+            ...(results === null ? [] : [results.asOperation()]),
           ],
           else: [{ get: `items/${id}` }],
         },
         call,
       );
       if (result.succeeded) return true;
-      claim.mayBeAcked ||= ambiguous !== null;
+      claim.unknownAck ??= ambiguous;
       // The item may have been deleted by another worker, or by an earlier ack whose response was
       // lost.
-      return (
-        claim.mayBeAcked && result.results[0] === null && (await this.#wasAckedBy(claim, call))
-      );
+      if (claim.unknownAck === null || result.results[0] !== null) return false;
+      const wasAcked = await this.#wasAckedBy(claim, call);
+      // The item is done either way, but only this worker's ack has committed its results.
+      if (wasAcked === null && results !== null) throw claim.unknownAck;
+      return wasAcked ?? true;
     } catch (error) {
-      claim.mayBeAcked ||= error instanceof ClientError && error.outcome !== "did not happen";
+      if (error instanceof ClientError && error.outcome !== "did not happen")
+        claim.unknownAck ??= error;
       throw error;
     }
   }
@@ -316,20 +332,49 @@ export class QueueStorage {
     return result.succeeded || (ambiguous !== null && result.results[0] !== null);
   }
 
+  /** Counts the items by state, at one revision. */
+  async counts(call: CallOptions): Promise<QueueCounts> {
+    const { entries: claims, revision } = await this.#keys
+      .namespace("claims/")
+      .list({}, { ...call, keysOnly: true });
+    const at = { ...call, revision };
+    const records = await this.#keys.namespace("attempts/").getAll({}, at);
+    const started = new Set(
+      records.filter((one) => parseRecord(one).isScheduled !== true).map(({ key }) => key),
+    );
+    const inProgress = claims.filter(({ key }) => started.has(key)).length;
+    return {
+      waiting: Math.max(0, (await this.#keys.count({ prefix: "items/" }, at)) - claims.length),
+      inProgress,
+      delayed: claims.length - inProgress,
+      dead: await this.#keys.count({ prefix: "dead/" }, at),
+    };
+  }
+
+  /** Finds a dead letter by its whole ID, or by the ID that its producer chose. */
+  async findDeadLetter(
+    name: string,
+    call: CallOptions,
+  ): Promise<{ id: string; dead: Entry<Uint8Array> } | null> {
+    let id = name;
+    let dead = await this.#keys.entry(`dead/${id}`, call);
+    if (dead === null) {
+      const index = await unlessDenied(this.#keys.entry(indexKey(name), call));
+      if (index === null) return null;
+      id = keyText(index.valueBytes) ?? "";
+      dead = await this.#keys.entry(`dead/${id}`, call);
+    }
+    return dead && { id, dead };
+  }
+
   /**
    * Deletes a dead letter. If `requeue` is true, the item is put back into the queue. Returns false
    * if there is no dead letter with this ID.
    */
   async removeDeadLetter(name: string, requeue: boolean, call: CallOptions): Promise<boolean> {
-    let id = name;
-    let dead = await this.#keys.entry(`dead/${id}`, call);
-    if (dead === null) {
-      const index = await unlessDenied(this.#keys.entry(indexKey(name), call));
-      if (index === null) return false;
-      id = keyText(index.valueBytes) ?? "";
-      dead = await this.#keys.entry(`dead/${id}`, call);
-    }
-    if (dead === null) return false;
+    const found = await this.findDeadLetter(name, call);
+    if (found === null) return false;
+    const { id, dead } = found;
     const operations = [
       { delete: `dead/${id}` },
       { delete: `dead-attempts/${id}` },
@@ -361,9 +406,9 @@ export class QueueStorage {
 
   /**
    * Returns whether the item and this claim were deleted in the same revision, which means that
-   * this worker's ack was applied.
+   * this worker's ack was applied. Returns null if that history has been compacted.
    */
-  #wasAckedBy({ id, token }: Claim<unknown>, call: CallOptions): Promise<boolean> {
+  #wasAckedBy({ id, token }: Claim<unknown>, call: CallOptions): Promise<boolean | null> {
     const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS } = call;
     return withinTime({ ...call, timeoutMs }, this.#keys.ports.timers, async (limit) => {
       const deletedAt = async (key: string): Promise<number> => {
@@ -375,9 +420,7 @@ export class QueueStorage {
       try {
         return (await deletedAt(`claims/${id}`)) === (await deletedAt(`items/${id}`));
       } catch (error) {
-        // The compacted history no longer shows which worker acked the item, but the item is done
-        // either way.
-        if (error instanceof CompactedError) return true;
+        if (error instanceof CompactedError) return null;
         throw error;
       }
     });
@@ -391,7 +434,7 @@ export interface Claim<Value> {
   readonly entry: Entry<Value>;
   /** The revision of the claim's key. */
   readonly token: number;
-  /** An ack was sent, but its outcome is unknown. */
-  mayBeAcked: boolean;
+  /** The error of an ack that was sent, and whose outcome is unknown. */
+  unknownAck: ClientError | null;
   readonly settlement: Settlement;
 }
