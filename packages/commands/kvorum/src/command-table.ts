@@ -13,7 +13,7 @@ import { topCommand } from "@kvorum/limits/commands";
 import { queueCommand } from "@kvorum/queues/commands";
 import { recoverCommand, repairCommand } from "@kvorum/repair/commands";
 import { schemaCommand } from "@kvorum/schemas/commands";
-import { certCommand, initCommand } from "@kvorum/setup/commands";
+import { certCommand, initCommand, upCommand } from "@kvorum/setup/commands";
 
 const sections: Record<string, readonly Command[]> = {
   Keys: [
@@ -37,6 +37,7 @@ const sections: Record<string, readonly Command[]> = {
   ],
   Cluster: [
     initCommand(async () => (await import("@kvorum/features")).extensions),
+    upCommand,
     launched("etcd", "Runs a member"),
     certCommand,
     accessCommand,

@@ -120,3 +120,12 @@ export const certCommand: Command = {
     },
   ],
 };
+
+export const upCommand: Command = {
+  name: "up",
+  positionals: "[directory]",
+  summary: "Runs the members of a directory from 'kvorum init --local' in the foreground",
+  notes:
+    "The default directory is cluster. Each member logs to etcd.log in its folder. A signal stops them all.",
+  load: async () => (await import("./up.ts")).run,
+};

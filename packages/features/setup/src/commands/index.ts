@@ -1,1 +1,1 @@
-export { certCommand, initCommand } from "./command.ts";
+export { certCommand, initCommand, upCommand } from "./command.ts";

@@ -125,7 +125,11 @@ function startSteps(out: string, inventory: Inventory, members: readonly Member[
       ({ name }) =>
         sh`etcd --config-file ${join(out, name, layout.CONFIG_FILE)} 2>> ${join(out, name, "etcd.log")} &`,
     );
-    return [...credentials, { text: "Start each member:", commands }];
+    const isWhole = members.length === inventory.members.length;
+    const text = isWhole
+      ? sh`Run kvorum up ${out} in another terminal, or start each member:`
+      : "Start each member:";
+    return [...credentials, { text, commands }];
   }
   const { port } = members[0]!;
   const lines = [

@@ -17,7 +17,7 @@ const UNQUOTABLE = /["$%`\u201c-\u201e]/;
 const quote = (word: string): string => (/^\w[\w.:/\\-]*$/.test(word) ? word : `"${word}"`);
 const adminFile = (out: string, name: string): string => join(out, layout.ADMIN_FOLDER, name);
 
-function connection(out: string, members: readonly Member[]): string {
+export function connection(out: string, members: readonly Member[]): string {
   const file = (name: string): string => quote(adminFile(out, name));
   return `--endpoints ${quote(endpointsOf(members))} --cacert ${file("ca.crt")} --cert ${file("root.crt")} --key ${file("root.key")}`;
 }

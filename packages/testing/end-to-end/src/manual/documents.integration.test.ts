@@ -179,9 +179,9 @@ test("the README, the installation page and the tutorial work in order in one sh
     wait`);
   assert.match(printed, /^OK\ngreeting\nhello\n/);
   assert.match(printed, /"kvs":\[\{"key":"Z3JlZXRpbmc="/);
-  // One for the README's cluster, and one for the tutorial's.
+  assert.match(printed, /^The cluster is healthy\.$/m);
   const leaders = printed.match(/^│ https:\S+:123[789]9 .*% │[^│]*│ +true │/gm) ?? [];
-  assert.equal(leaders.length, 2, printed);
+  assert.equal(leaders.length, 1, printed);
   assert.match(printed, /cluster\/infra2 .*Git SHA/s);
   assert.match(printed, /PUT\n.*blue\n.*PUT\n.*green\n.*alive\n.*DELETE\napp\/worker\n/s);
   assert.deepEqual(printed.match(/^(started|finished)$/gm), [
