@@ -1,4 +1,4 @@
-# Every user and role of the cluster. The apply job deletes all others, except root.
+# Every user and role of the cluster. --prune deletes all others, except root.
 roles:
   shop:
     permissions:

@@ -14,12 +14,14 @@ import { queueCommand } from "@kvorum/queues/commands";
 import { recoverCommand, repairCommand } from "@kvorum/repair/commands";
 import { schemaCommand } from "@kvorum/schemas/commands";
 import { certCommand, initCommand, upCommand } from "@kvorum/setup/commands";
+import { syncCommand } from "./sync/command.ts";
 
 const sections: Record<string, readonly Command[]> = {
   Keys: [
     lsCommand,
     exportCommand,
     importCommand,
+    syncCommand,
     historyCommand,
     revertCommand,
     schemaCommand,

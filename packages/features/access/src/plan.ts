@@ -68,6 +68,14 @@ export function planAccess(
   return [...grants, ...revocations];
 }
 
+/** Checks a file against a cluster that has every user and role that the file names. */
+export function checkWithoutCluster(wanted: AccessState, prunes: boolean): void {
+  const named = wanted.users.values().flatMap(({ roles }) => roles);
+  const roles = new Map(named.map((role) => [role, NO_PERMISSIONS]));
+  const users = new Map(wanted.users).set(ROOT, { roles: [ROOT] });
+  checkPlan({ roles, users }, wanted, { prunes, caller: null, newPasswords: new Set() });
+}
+
 function planRole(
   role: string,
   current: Permissions,

@@ -27,10 +27,12 @@ export class PruneGuard {
   }
 
   /** Returns the reason why the observed plan needs a review, if it does. */
-  warning(): string | undefined {
+  warning(
+    advice = "Check --prefix for an unset variable, and check --strip-prefix.",
+  ): string | undefined {
     if (this.#keepsKey || !this.#deletesKey) return undefined;
     // A flat list, such as the names on call, is often replaced as a whole.
     if (!this.#hasFolder && this.#prefix !== "/") return undefined;
-    return `--prune would delete every key under ${this.#prefix}. Check --prefix for an unset variable, and check --strip-prefix.`;
+    return `--prune would delete every key under ${this.#prefix}. ${advice}`;
   }
 }

@@ -50,7 +50,7 @@ export const run: Run = (call) => {
   return defineRun((session) => importKeys(session, source!), options)(call);
 };
 
-function checkFlags(flags: FlagSet): void {
+export function checkFlags(flags: FlagSet): void {
   for (const [name, choices] of Object.entries(CHOICES)) {
     if (flags.isChanged(name) && !choices.includes(flags.string(name)))
       throw badArguments(`--${name} must be one of ${choices.join(", ")}`);
@@ -113,7 +113,7 @@ function commonPrefix({ entries }: Source): string {
   return (end < 0 ? first : first.slice(0, end)).join("");
 }
 
-function checkSizes({ name, entries }: Source, maxBytes: number): void {
+export function checkSizes({ name, entries }: Source, maxBytes: number): void {
   for (const { key, value } of entries) {
     const excess = writeBytes(textToBytes(key), toBytes(value)) - maxBytes;
     if (excess <= 0) continue;
@@ -233,7 +233,7 @@ function requireReview(
 }
 
 /** Returns the argument and flags of a `kvorum revert` that covers the written keys and that the user may run. */
-async function undoScope(session: Session, client: Client, { groups }: Plan<Value>) {
+export async function undoScope(session: Session, client: Client, { groups }: Plan<Value>) {
   const keys = groups
     .flat()
     .map(({ key }) => key)

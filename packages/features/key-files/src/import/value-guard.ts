@@ -40,21 +40,26 @@ export class ValueGuard {
   }
 
   /** Returns one message for each problem. Call it after the observed pairs have been read. */
-  async problems(session: Session, client: Client, { groups }: Plan<Value>): Promise<string[]> {
-    const puts = groups
-      .flat()
-      .flatMap(({ key, source, bytes }) =>
-        source === null ? [] : [{ key, value: source, bytes }],
-      );
-    const batches = transactionsOf(puts, CHECK_REQUEST_BYTES, ({ bytes }) => bytes);
+  async problems(session: Session, client: Client, plan: Plan<Value>): Promise<string[]> {
     return [
       ...this.#brokenKeys.map((key) => `"${key}" holds valid JSON, but its file is not valid JSON`),
-      ...(await schemaViolations(client, batches, () => clientPerEndpoint(session))),
+      ...(await violationsOnMember(session, client, plan)),
     ];
   }
 }
 
-function isJson(key: string, stored: Uint8Array): boolean {
+export const putsOf = ({ groups }: Plan<Value>) =>
+  groups
+    .flat()
+    .flatMap(({ key, source, bytes }) => (source === null ? [] : [{ key, value: source, bytes }]));
+
+/** Has a member validate the plan's values against the stored schemas. It needs no root role. */
+export function violationsOnMember(session: Session, client: Client, plan: Plan<Value>) {
+  const batches = transactionsOf(putsOf(plan), CHECK_REQUEST_BYTES, ({ bytes }) => bytes);
+  return schemaViolations(client, batches, () => clientPerEndpoint(session));
+}
+
+export function isJson(key: string, stored: Uint8Array): boolean {
   try {
     JSON.parse(splitHeader(key, bytesToText(stored)).value.replace(/^\uFEFF/, ""));
     return true;

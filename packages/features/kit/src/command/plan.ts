@@ -43,6 +43,8 @@ export interface Step<Source> {
 export interface PlanOptions {
   readonly command: string;
   readonly title: string;
+  /** The label of the line that counts the changes. Default: "Plan". */
+  readonly summary?: string;
   /** The name of the action that replaces a value. */
   readonly update: string;
   /** The command's reasons for skipping a key, by their JSON field. */
@@ -97,7 +99,7 @@ export const maxWriteBytes = ({ flags }: Session): number =>
 export async function readPlan<Source>(
   session: Session,
   pairs: AsyncIterable<Pair<Source>>,
-  { command, title, update, valueLines, nulls = [], ...options }: PlanOptions,
+  { command, title, update, valueLines, nulls = [], summary = "Plan", ...options }: PlanOptions,
 ): Promise<Plan<Source>> {
   const skips: PlanOptions["skips"] = {
     ...options.skips,
@@ -151,10 +153,11 @@ export async function readPlan<Source>(
   const groups = transactionsOf(due, maxBytes, ({ bytes }) => bytes);
   const counts = writes.map((action) => `${steps.get(action)!.length} to ${action}`);
   const skipped = compared - unchanged - due.length;
-  show([`Plan: ${counts.join(", ")}, ${skipped} to skip, ${unchanged} unchanged.`]);
+  show([`${summary}: ${counts.join(", ")}, ${skipped} to skip, ${unchanged} unchanged.`]);
   if (groups.length > 1)
     show([`The ${command} is not atomic: it takes ${groups.length} transactions.`]);
-  if (due.length > 0 && detail === "sizes" && !session.flags.bool("mask-secrets"))
+  const canShow = session.flags.specs.some(({ name }) => name === "show-secrets");
+  if (due.length > 0 && canShow && detail === "sizes" && !session.flags.bool("mask-secrets"))
     show(["Values are hidden. To print them, add --show-secrets."]);
   const names = [...steps].map(([action, all]) => [action, all.map(({ key }) => bytesToText(key))]);
   const json = {

@@ -1,4 +1,4 @@
-/** Reads the rule that a command's arguments describe. */
+/** Reads the rule that a schema file describes. */
 
 import { readFileSync } from "node:fs";
 import { decodeTextFile, messageOf } from "@kvorum/base";
@@ -17,6 +17,14 @@ export function ruleOfArguments(session: Session): Rule & StoredRule {
     throw badArguments(`the keys under ${RESERVED_PREFIX} belong to Kvorum`);
   const values = VALUE_FORMATS.find((one) => one === session.flags.string("values"));
   if (values === undefined) throw badArguments("--values must be json or yaml");
+  return readRule(session, { prefix, values }, path);
+}
+
+export function readRule(
+  session: Session,
+  { prefix, values }: Pick<Rule, "prefix" | "values">,
+  path: string,
+): Rule & StoredRule {
   try {
     const schema = parseSchema(path, decodeTextFile(readFileSync(path)));
     if (Buffer.byteLength(JSON.stringify(schema)) > MAX_SCHEMA_BYTES)

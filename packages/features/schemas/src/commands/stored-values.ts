@@ -16,12 +16,16 @@ export interface Findings {
   readonly violations: readonly { key: string; prefix: string; reason: string }[];
 }
 
-/** @param scope - limits the check to the keys with this prefix. */
+/**
+ * @param scope - limits the check to the keys with this prefix.
+ * @param skipped - the keys whose values are about to be replaced or deleted.
+ */
 export async function checkStored(
   session: Session,
   client: Client,
   rules: readonly StoredRule[],
   scope = "",
+  skipped?: ReadonlySet<string>,
 ): Promise<Findings> {
   const violations: Findings["violations"][number][] = [];
   let checked = 0;
@@ -31,7 +35,9 @@ export async function checkStored(
     const validate = compileStored(rule.record);
     const keys = ofPrefix(utf8ToBytes(scope.length > prefix.length ? scope : prefix));
     for await (const entry of entriesAt(client, keys, 0)) {
+      session.signal.throwIfAborted();
       const key = bytesToText(entry.key);
+      if (skipped?.has(key)) continue;
       const document =
         covers(rule, key) && documentOf(key, { ...entry, hasLease: hasLease(entry) });
       if (!document) continue;
