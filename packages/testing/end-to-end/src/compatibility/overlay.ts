@@ -49,12 +49,11 @@ export function buildOverlay({ baseline, candidate }: Comparison, root: string):
   const testServer = "@kvorum/test-server";
   fs.writeFileSync(released(testServer), `export * from ${current(testServer)};\n`);
   // Elsewhere, the released client is part of the harness and calls the candidate's members.
-  for (const [name, currentName] of [
-    ["library", "library"],
-    ["client", "transport"],
-  ]) {
-    const path = join(dirname(released(testServer)), `node_modules/@kvorum/${name}`);
-    link(join(candidate.root, `node_modules/@kvorum/${currentName}`), path);
+  for (const workspace of ["test-server", "library-tests"]) {
+    for (const name of ["library", "transport"]) {
+      const path = join(root, `packages/testing/${workspace}/dist/node_modules/@kvorum/${name}`);
+      link(join(candidate.root, `node_modules/@kvorum/${name}`), path);
+    }
   }
   const features = "@kvorum/testkit/features";
   override(
@@ -67,7 +66,7 @@ export function buildOverlay({ baseline, candidate }: Comparison, root: string):
   override("@kvorum/base", `export { assertFeature } from ${current("@kvorum/base")};`);
   // Such a test would pass without examining the candidate.
   override(
-    "@kvorum/server-core",
+    "@kvorum/server",
     'export function startServer() { throw new Error("this test starts the released server"); }',
   );
 }

@@ -8,8 +8,8 @@ import { buildOverlay } from "./overlay.ts";
 
 /** Test files by package, with their paths in the release. The longest come first. */
 const QUICK = {
-  "testing/end-to-end": ["release/documents", "interop/grpc-js"],
-  "testing/test-server": ["examples", "manual", "library", "library-safety", "recipes"],
+  "testing/end-to-end": ["manual/documents", "interop/grpc-js"],
+  "testing/library-tests": ["examples", "manual", "library", "library-safety", "recipes"],
   "features/limits": ["limits"],
   "features/plain-api": ["keys", "locks"],
   "features/discovery": ["consul/kv", "dns/dns", "commands/service/service"],
@@ -31,7 +31,8 @@ const SLOW = {
     "v2/exchanges",
     "v2/recipes",
   ],
-  "testing/test-server": ["broken-connections", "cluster", "faults", "outages", "stale-state"],
+  "testing/test-server": ["cluster"],
+  "testing/library-tests": ["broken-connections", "faults", "outages", "stale-state"],
   "features/plain-api": ["access", "cluster", "range", "timeline", "v2-keys", "watch"],
   "features/discovery": [
     "commands/agent/agent",
@@ -49,12 +50,8 @@ const SLOW = {
   "features/kubernetes": ["run"],
 };
 
-const EXCLUDED = [
-  // This test checks the release's own repository.
-  "the generated pages and blocks are up to date",
-  // This test waits forever, because a member now takes a snapshot when its retention is shortened.
-  "retention removes old objects only if their replacement replays",
-].join("|");
+/** This test checks the release's own repository. */
+const EXCLUDED = "the generated pages and blocks are up to date";
 const CONCURRENCY = 2;
 /** A file's tier can differ between releases. */
 const TIER_SUFFIXES = [

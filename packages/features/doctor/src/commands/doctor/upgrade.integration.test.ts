@@ -13,6 +13,9 @@ import {
 } from "@kvorum/testkit";
 import { connect, doctor } from "../../testing/doctor.ts";
 
+/** The release whose upgrade steps doctor knows. */
+const OLDER = { version: "0.13.0", commit: "b4620df7" };
+
 async function check(url: string, ...flags: string[]) {
   const { findings, checks } = await doctor(url, "--upgrade", ...flags);
   const found = findings.filter((finding) => finding.check === "upgrade");
@@ -22,10 +25,10 @@ async function check(url: string, ...flags: string[]) {
 }
 
 test("--upgrade reports the steps that apply to a member of 0.13.0", {
-  skip: skipWithoutRelease(),
+  skip: skipWithoutRelease(OLDER),
 }, async (t) => {
   using directory = TemporaryDirectory.create({ name: "upgrade" });
-  const command = (await buildRelease()).server;
+  const command = (await buildRelease(OLDER)).server;
   await using plain = await MemberProcess.start({ command });
   assert.deepEqual(await check(plain.clientUrl), { status: "ok", signs: [] });
 
@@ -55,10 +58,10 @@ test("--upgrade reports the steps that apply to a member of 0.13.0", {
 });
 
 test("--upgrade says that it cannot read a member's configuration file", {
-  skip: skipWithoutRelease(),
+  skip: skipWithoutRelease(OLDER),
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "upgrade" });
-  await using member = await MemberProcess.prepare({ command: (await buildRelease()).server });
+  await using member = await MemberProcess.prepare({ command: (await buildRelease(OLDER)).server });
   const file = join(directory.path, "etcd.yml");
   const settings = {
     "data-dir": member.dataDirectory,
