@@ -2,15 +2,15 @@
 
 import type { SchemaObject } from "@cfworker/json-schema";
 import { messageOf } from "@kvorum/base";
-import { compilePattern } from "./compile.ts";
-import { type Draft, metaSchemasOf } from "./drafts.ts";
+import { compile, compilePattern } from "./compile.ts";
+import { type Draft, draftOf, metaSchemasOf } from "./drafts.ts";
 import { libraries } from "./libraries.ts";
 import { reasonOf } from "./reasons.ts";
 import { SchemaTree, validatorOf } from "./schema-tree.ts";
 
 /** The keywords of editors, generators and OpenAPI that restrict no value. */
 const ANNOTATION =
-  /^(x-.*|(markdown|enum|markdownEnum)Descriptions?|(patternE|e)rrorMessage|(markdownD|d)eprecationMessage|allowComments|allowTrailingCommas?|defaultSnippets|discriminator|doNotSuggest|enumItemLabels|enumNames|example|externalDocs|propertyOrder|suggestSortText|tsEnumNames|tsType|xml)$/;
+  /^(x-.*|(markdown|enum|markdownEnum)Descriptions?|(patternE|e)rrorMessage|(markdownD|d)eprecationMessage|allowComments|allowTrailingCommas?|defaultSnippets|discriminator|doNotSuggest|enumItemLabels|enumNames|example|externalDocs|fileMatch|propertyOrder|suggestSortText|tsEnumNames|tsType|xml)$/;
 /** The standard's keywords that restrict no value, in any draft. */
 const DESCRIPTIVE = new Set(
   `$comment $defs $id $schema $vocabulary contentEncoding contentMediaType contentSchema default definitions
@@ -22,10 +22,10 @@ const REMOVED_IN_2020 = ["$recursiveAnchor", "$recursiveRef"];
 /** Returns warnings. @throws Error if the schema is invalid, or has a keyword that would be ignored. */
 export function checkSchema(schema: unknown): string[] {
   const tree = new SchemaTree(schema);
-  const { draft, nodes, root } = tree;
+  const { draft, nodes } = tree;
   const metaSchemas = metaSchemasOf(draft);
   const validator = validatorOf(metaSchemas, { defaultDraft: draft, formatAssertions: false });
-  const { valid, errors } = validator.validate(root);
+  const { valid, errors } = validator.validate(schema);
   if (!valid)
     throw new Error(`the schema is invalid: ${reasonOf(errors, validator, metaSchemas[0]!)}`);
 
@@ -47,7 +47,15 @@ export function checkSchema(schema: unknown): string[] {
     )
       warnings.add(`the format "${node.format}" is not checked`);
   }
-  tree.followReferences();
+  if (tree.embeddedDrafts.some((uri) => draftOf(uri) !== draft))
+    throw new Error("$schema must name the same draft in all parts of a schema");
+  tree.followReferences((uri) => {
+    throw new Error(
+      `cannot resolve the reference ${uri}. A schema can refer only to its own parts; copy the others into $defs.`,
+    );
+  });
+  // A stored schema that does not compile would reject every value.
+  compile({ schema, values: "json" });
   for (const node of nodes.keys()) checkPatterns(node);
   return [...warnings];
 }

@@ -188,3 +188,40 @@ test("a stored schema that cannot be compiled rejects every value", () => {
   const validate = compileStored('{"values":"json","schema":null}');
   assert.match(validate(Buffer.from("1"))!, /stored schema is invalid/);
 });
+
+const STRING = { type: "string" };
+const withA = (a: object, others = {}) => ({ properties: { a, ...others } });
+
+test("an $id that no reference uses may be repeated, or may not be a URL", () => {
+  const shared = { $id: "Name", ...STRING };
+  for (const schema of [
+    withA(shared, { b: shared }),
+    { $schema: DRAFT_7, ...withA({ $id: "#/properties/b", ...STRING }, { b: {} }) },
+    { $id: "https://<domain>/a.json", ...withA({ $ref: "#/$defs/s" }), $defs: { s: STRING } },
+    { $id: "urn:acme:a", ...withA({ $ref: "Name" }), $defs: { shared } },
+  ]) {
+    assert.equal(reason(schema, '{"a":"b"}'), null);
+    assert.match(reason(schema, '{"a":1}')!, /must be string/);
+  }
+});
+
+test("checkSchema() rejects a schema that does not compile", () => {
+  const schema = { "x-a": { $ref: "http://[" } };
+  assert.throws(() => compile({ schema, values: "json" }), /Invalid URL/);
+  assert.throws(() => checkSchema(schema), /Invalid URL/);
+});
+
+test("the schemas that only 0.14.0 accepts are still enforced", () => {
+  const embedded = { $id: "https://example.com/s", $schema: DRAFT_7, ...STRING };
+  for (const [schema, valid] of [
+    [{ ...withA(STRING), $defs: { unused: { $ref: "other.json" } } }, '"b"'],
+    [{ ...withA({ $ref: embedded.$id }), $defs: { embedded } }, '"b"'],
+    [{ ...withA({ $ref: "#/" }), type: "object" }, "{}"],
+    [withA({ $ref: "http://json-schema.org/schema#" }), "{}"],
+  ] as const) {
+    assert.throws(() => checkSchema(schema), /cannot resolve|the same draft/);
+    const validate = compileStored(JSON.stringify({ schema, values: "json" }));
+    assert.equal(validate(Buffer.from(`{"a":${valid}}`)), null);
+    assert.match(validate(Buffer.from('{"a":1}'))!, /must be (string|object)/);
+  }
+});

@@ -5,6 +5,7 @@ import { messageOf } from "@kvorum/base";
 import type { RE2JS } from "re2js";
 import type { Rule } from "../rule.ts";
 import { parseJson, parseYaml, TOO_DEEP } from "./documents.ts";
+import { type Draft, metaSchemasOf } from "./drafts.ts";
 import { libraries } from "./libraries.ts";
 import { reasonOf } from "./reasons.ts";
 import { SchemaTree } from "./schema-tree.ts";
@@ -40,7 +41,7 @@ export function compile(
   { beforeSteps = () => {}, maxEvaluations = Number.POSITIVE_INFINITY }: CompileOptions = {},
 ): Validate {
   const tree = new SchemaTree(schema);
-  tree.followReferences();
+  tree.followReferences((uri, node) => replaceMissing(uri, node, tree.draft));
   const uniqueItems = new UniqueItems();
   for (const node of tree.nodes.keys()) rewrite(node, uniqueItems);
   const validator = tree.validator({
@@ -76,6 +77,18 @@ export function compileStored(record: string, options?: CompileOptions): Validat
     return compile(JSON.parse(record) as Rule, options);
   } catch (error) {
     return () => `the stored schema is invalid (${messageOf(error)}); set it again`;
+  }
+}
+
+/** Release 0.14.0 stored schemas with these two aliases, and with any reference in an unused definition. */
+function replaceMissing(uri: string, node: SchemaObject, draft: Draft): void {
+  if (uri === "#/") node.$ref = "#";
+  else if (uri.startsWith("http://json-schema.org/schema"))
+    node.$ref = metaSchemasOf(draft)[0]!.$id!;
+  else {
+    delete node.$ref;
+    delete node.$dynamicRef;
+    node.not = {};
   }
 }
 

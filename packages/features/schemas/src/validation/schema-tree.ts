@@ -17,12 +17,26 @@ const APPLICATORS = new Set(
 export const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
+const referencesOf = ({ $ref, $dynamicRef }: SchemaObject): string[] =>
+  [$ref, $dynamicRef].filter((uri) => typeof uri === "string");
+
+const idOf = ({ $id }: SchemaObject): string => (typeof $id === "string" ? $id : "");
+
+/** Returns the references anywhere in a schema, including those below unknown keywords. */
+const referencesIn = (schema: SchemaObject): string[] =>
+  Array.from(
+    JSON.stringify(schema).matchAll(/"\$(?:ref|dynamicRef|recursiveRef)":"([^"]*)/g),
+    ([, uri]) => uri!,
+  );
+
 export class SchemaTree {
   readonly draft: Draft;
   /** A copy of the schema, without `$schema`. The caller may change it and its subschemas. */
   readonly root: SchemaObject;
   /** Each subschema and its JSON pointer. A reference's target outside the keywords has that reference instead. */
   readonly nodes = new Map<SchemaObject, string>();
+  /** The `$schema` of each embedded resource. The root's draft applies to them too. */
+  readonly embeddedDrafts: unknown[] = [];
   #metaSchemas: SchemaObject[] = [];
 
   /** @throws Error if the schema is not an object, or names another draft. */
@@ -35,17 +49,21 @@ export class SchemaTree {
     this.root = root;
     this.#add(root, "");
     for (const node of this.nodes.keys()) {
-      // The validator rejects the spellings of a draft's URI that `draftOf` accepts.
-      if (typeof node.$schema === "string" && node.$id === undefined) delete node.$schema;
+      // The validator rejects other drafts, and the spellings of a draft's URI that `draftOf` accepts.
+      if (node.$id !== undefined && node.$schema !== undefined)
+        this.embeddedDrafts.push(node.$schema);
+      delete node.$schema;
       // Draft 7 ignores every keyword next to $ref. The validator would still use $id as the base URI.
       if (this.draft === "7" && node.$ref !== undefined && node !== root) delete node.$id;
     }
+    this.#removeUnusedIds();
   }
 
-  /** Adds the targets of all references to `nodes`. @throws Error if one does not exist. */
-  followReferences(): void {
-    const referencesOf = ({ $ref, $dynamicRef }: SchemaObject): string[] =>
-      [$ref, $dynamicRef].filter((uri) => typeof uri === "string");
+  /**
+   * Adds the targets of all references to `nodes`.
+   * @param onMissing - called for each reference whose target does not exist
+   */
+  followReferences(onMissing: (uri: string, node: SchemaObject) => void): void {
     const uris = [...this.nodes.keys()].flatMap(referencesOf);
     if (uris.length === 0) return;
     if (uris.some((uri) => uri.includes("//json-schema.org/")))
@@ -54,12 +72,8 @@ export class SchemaTree {
     for (const node of this.nodes.keys()) {
       for (const uri of referencesOf(node)) {
         const target = validator.resolve(uri, node);
-        if (target === undefined) {
-          throw new Error(
-            `cannot resolve the reference ${uri}. A schema can refer only to its own parts; copy the others into $defs.`,
-          );
-        }
-        this.#add(target, uri);
+        if (target === undefined) onMissing(uri, node);
+        else this.#add(target, uri);
       }
     }
   }
@@ -67,6 +81,20 @@ export class SchemaTree {
   /** Creates a validator for the current state of the schema. */
   validator(options?: ValidationOptions): Validator {
     return validatorOf([this.root, ...this.#metaSchemas], { ...options, defaultDraft: this.draft });
+  }
+
+  /** Generators and templates repeat an `$id`, or write one that is not a URL. The validator rejects both. */
+  #removeUnusedIds(): void {
+    const uris = referencesIn(this.root);
+    const $id = idOf(this.root);
+    const isBase = URL.canParse("a", URL.parse($id, "https://a")?.href);
+    if (!isBase && !uris.some((uri) => uri.includes($id))) delete this.root.$id;
+    if (!uris.every((uri) => /^#(\/|$)/.test(uri))) return;
+    for (const node of this.nodes.keys()) {
+      // Unless it is a fragment, an $id is also the base URI of the references below it.
+      const id = idOf(node);
+      if (id.startsWith("#") || (id !== "" && referencesIn(node).length === 0)) delete node.$id;
+    }
   }
 
   #add(node: unknown, pointer: string): void {
