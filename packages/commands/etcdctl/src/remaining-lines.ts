@@ -1,13 +1,15 @@
 import type { Terminal } from "@kvorum/command-kit";
 
+/** The writer of a pipe may keep it open until it has the result, so the wait for EOF is limited. */
+const EOF_TIMEOUT_MS = 250;
+
 /**
- * Returns the unread lines of stdin that are not blank, so that a command can reject them.
- * @param waits - whether to read up to EOF, instead of only the lines that have already arrived
+ * Whether stdin has another line that is not blank, which the command would otherwise drop.
+ * @param allowed - a line that does not count
  */
-export function remainingLines(terminal: Terminal, waits: boolean): string[] {
-  const lines: string[] = [];
-  for (let line = terminal.readLine(waits); line !== null; line = terminal.readLine(waits)) {
-    if (line.trim() !== "") lines.push(line);
+export async function hasRemainingLine(terminal: Terminal, allowed = ""): Promise<boolean> {
+  for await (const line of terminal.inputLines(EOF_TIMEOUT_MS)) {
+    if (line.trim() !== "" && line.replace(/\r$/, "") !== allowed) return true;
   }
-  return lines;
+  return false;
 }

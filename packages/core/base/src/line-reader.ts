@@ -24,6 +24,15 @@ export class LineReader {
     this.#rest = bytes.subarray(start);
   }
 
+  /** Removes and returns the input that `next` has not returned. */
+  drain(): Uint8Array {
+    const lineFeed = Uint8Array.of(LINE_FEED);
+    const lines = this.#lines.splice(0).flatMap((line) => [line, lineFeed]);
+    const bytes = concatBytes([...lines, this.#rest]);
+    this.#rest = EMPTY_BYTES;
+    return bytes;
+  }
+
   /** Signals the end of the input. */
   end(): void {
     if (this.#rest.length > 0) this.#lines.push(this.#rest);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { closeSync, existsSync, openSync } from "node:fs";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 
 const FULL = "/dev/full";
@@ -45,4 +46,29 @@ test("on Windows, the arguments are not read from /proc", () => {
     console.log(processArguments().join());`;
   const { stdout } = spawnSync(process.execPath, ["--input-type=module", "--eval", script]);
   assert.equal(String(stdout), "\ufffd\n");
+});
+
+/** Reads the first line of `input`, and then prints `expression`. */
+async function afterFirstLine(input: string, expression: string, closes = true): Promise<string> {
+  const script = `
+    import { ProcessTerminal } from ${JSON.stringify(module)};
+    const terminal = new ProcessTerminal();
+    terminal.readLine();
+    terminal.writeOut(${expression});`;
+  const child = spawn(process.execPath, ["--input-type=module", "--eval", script]);
+  child.stdin.write(input);
+  if (closes) child.stdin.end();
+  return await text(child.stdout);
+}
+
+test("readInput() includes the input that was read with an earlier line", async () => {
+  const value = `a\r\n\n${"b".repeat(5000)}`;
+  assert.equal(await afterFirstLine(`password\n${value}`, "terminal.readInput()"), value);
+});
+
+test("inputLines() continues after readLine(), up to EOF or its timeout", async () => {
+  const lines = (timeoutMs: number) =>
+    `(await Array.fromAsync(terminal.inputLines(${timeoutMs}))).join()`;
+  assert.equal(await afterFirstLine("a\nb\nc", lines(600_000)), "b,c");
+  assert.equal(await afterFirstLine("a\nb\npartial", lines(1), false), "b");
 });

@@ -3,7 +3,7 @@
  * so the process can exit at any time. A broken pipe exits the process as SIGPIPE would.
  */
 
-import { readFileSync, readSync, writeSync } from "node:fs";
+import { fstatSync, readFileSync, readSync, writeSync } from "node:fs";
 import { isatty } from "node:tty";
 import { bytesToText, LineReader, ValueError } from "@kvorum/base";
 import { exitProcess } from "@kvorum/base/exit-process";
@@ -126,8 +126,9 @@ export class ProcessTerminal implements Terminal {
   }
 
   readInput(maxBytes = Infinity): Uint8Array {
-    const parts: Uint8Array[] = [];
-    for (let bytes = 0; bytes <= maxBytes;) {
+    // A piped password may have been read together with the start of this input.
+    const parts = [this.#lines.drain()];
+    for (let bytes = parts[0]!.length; bytes <= maxBytes;) {
       const chunk = readChunk(1 << 16);
       if (chunk.length === 0) break;
       // Copy the chunk, so that a short read does not retain the whole buffer.
@@ -137,11 +138,11 @@ export class ProcessTerminal implements Terminal {
     return Buffer.concat(parts);
   }
 
-  readLine(waits = true): string | null {
+  readLine(): string | null {
     for (;;) {
       const line = nextLine(this.#lines);
       if (line !== null) return line;
-      if (this.#hasEnded || !waits) return null;
+      if (this.#hasEnded) return null;
       const chunk = readChunk(READ_CHUNK_BYTES);
       if (chunk.length > 0) this.#lines.push(chunk);
       else {
@@ -151,14 +152,35 @@ export class ProcessTerminal implements Terminal {
     }
   }
 
-  async *inputLines(): AsyncIterable<string> {
-    const lines = new LineReader();
-    for await (const chunk of process.stdin as AsyncIterable<Uint8Array>) {
-      lines.push(chunk);
+  async *inputLines(timeoutMs?: number): AsyncIterable<string> {
+    const lines = this.#lines;
+    const buffered = function* () {
       for (let line = nextLine(lines); line !== null; line = nextLine(lines)) yield line;
+    };
+    yield* buffered();
+    if (this.#hasEnded) return;
+    const { addAbortSignal } = await import("node:stream");
+    const timeout = new AbortController();
+    // If the process was suspended, the immediate lets it read the input that has arrived since.
+    const timer =
+      timeoutMs === undefined || fstatSync(0).isFile()
+        ? undefined
+        : setTimeout(() => setImmediate(() => timeout.abort()), timeoutMs);
+    try {
+      const stdin: AsyncIterable<Uint8Array> = addAbortSignal(timeout.signal, process.stdin);
+      for await (const chunk of stdin) {
+        lines.push(chunk);
+        yield* buffered();
+      }
+    } catch (error) {
+      if (timeout.signal.aborted) return;
+      throw error;
+    } finally {
+      clearTimeout(timer);
     }
+    this.#hasEnded = true;
     lines.end();
-    for (let line = nextLine(lines); line !== null; line = nextLine(lines)) yield line;
+    yield* buffered();
   }
 
   async readSecret(prompt: string, promptsOnStderr = false): Promise<string | null> {

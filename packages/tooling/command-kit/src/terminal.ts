@@ -27,13 +27,13 @@ export interface Terminal {
   readonly isOutputInteractive?: boolean;
   /** Reads the rest of stdin, up to EOF or until it has more than `maxBytes`. */
   readInput(maxBytes?: number): Uint8Array;
+  /** Reads one line from stdin and strips the trailing newline, if any. Returns null at EOF. */
+  readLine(): string | null;
   /**
-   * Reads one line from stdin and strips the trailing newline, if any. Returns null at EOF.
-   * @param waits - if false, returns only a line that an earlier read has already buffered
+   * Iterates over the remaining lines of stdin without blocking the event loop.
+   * @param timeoutMs - stops the iteration after this time, unless stdin is a file
    */
-  readLine(waits?: boolean): string | null;
-  /** Iterates over the lines of stdin without blocking the event loop. */
-  inputLines(): AsyncIterable<string>;
+  inputLines(timeoutMs?: number): AsyncIterable<string>;
   /** Prompts for a line of stdin without echoing it. Resolves to null at EOF. */
   readSecret(prompt: string, promptsOnStderr?: boolean): Promise<string | null>;
   sleep(milliseconds: number): Promise<void>;

@@ -8,7 +8,7 @@ import {
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { auth } from "@kvorum/transport";
 import { changeAuth } from "../auth-change.ts";
-import { remainingLines } from "../remaining-lines.ts";
+import { hasRemainingLine } from "../remaining-lines.ts";
 import { doneRendering } from "../render/header.ts";
 import { roleRendering } from "../render/role.ts";
 import { withClient } from "../session.ts";
@@ -136,7 +136,7 @@ export async function revokeRole(call: CommandCall): Promise<number> {
 
 /** Prompts twice for the password. With `--interactive=false`, reads it from stdin instead. */
 async function promptPassword(call: CommandCall, name: string): Promise<string> {
-  if (!call.flags.bool("interactive")) return pipedPassword(call.terminal);
+  if (!call.flags.bool("interactive")) return await pipedPassword(call.terminal);
   const first = await promptForPassword(call, `Password of ${name}: `);
   if (first === "") throw badArguments("empty password");
   const second = await promptForPassword(call, `Type password of ${name} again for confirmation: `);
@@ -144,16 +144,15 @@ async function promptPassword(call: CommandCall, name: string): Promise<string> 
   return first;
 }
 
-function pipedPassword(terminal: Terminal): string {
-  const withoutCr = (line: string | null) => (line ?? "").replace(/\r$/, "");
-  const password = withoutCr(terminal.readLine());
+async function pipedPassword(terminal: Terminal): Promise<string> {
+  const password = (terminal.readLine() ?? "").replace(/\r$/, "");
   if (password === "") throw badArguments("empty password");
   // Go's etcdctl trims such a password, so the intended one is unknown.
   if (/^\p{White_Space}|\p{White_Space}$/u.test(password)) {
     throw badArguments("the password on stdin starts or ends with whitespace");
   }
   // Scripts may repeat the password, as they would for the prompts.
-  if (remainingLines(terminal, false).some((line) => withoutCr(line) !== password)) {
+  if (await hasRemainingLine(terminal, password)) {
     throw badArguments("the password on stdin has more than one line");
   }
   return password;
