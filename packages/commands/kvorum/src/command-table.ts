@@ -13,8 +13,10 @@ import { topCommand } from "@kvorum/limits/commands";
 import { queueCommand } from "@kvorum/queues/commands";
 import { recoverCommand, repairCommand } from "@kvorum/repair/commands";
 import { schemaCommand } from "@kvorum/schemas/commands";
-import { certCommand, initCommand, upCommand } from "@kvorum/setup/commands";
+import { certCommand, initCommand, newMemberCommands, upCommand } from "@kvorum/setup/commands";
 import { syncCommand } from "./sync/command.ts";
+
+const loadExtensions = async () => (await import("@kvorum/features")).extensions;
 
 const sections: Record<string, readonly Command[]> = {
   Keys: [
@@ -38,12 +40,19 @@ const sections: Record<string, readonly Command[]> = {
     launched("etcdutl", "Works on data directories and snapshots offline"),
   ],
   Cluster: [
-    initCommand(async () => (await import("@kvorum/features")).extensions),
+    initCommand(loadExtensions),
     upCommand,
     launched("etcd", "Runs a member"),
     certCommand,
     accessCommand,
-    { ...memberCommand, subcommands: [...memberCommand.subcommands!, rejoinCommand] },
+    {
+      ...memberCommand,
+      subcommands: [
+        ...newMemberCommands(loadExtensions),
+        ...memberCommand.subcommands!,
+        rejoinCommand,
+      ],
+    },
     statusCommand,
     doctorCommand,
     topCommand,

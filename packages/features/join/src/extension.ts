@@ -26,6 +26,9 @@ function validate({ config, flags: values, isSet }: ExtensionSettings<Flags>): s
   if (values["join-as"] !== "voter" && values["join-as"] !== "learner") {
     return "--join-as must be 'voter' or 'learner'";
   }
+  if (values["join-delete-user"] && values["join-as"] === "learner") {
+    return "--join-delete-user cannot be combined with --join-as=learner";
+  }
   for (const name of ["join-promote-after", "join-replace-after"] as const) {
     if (values[name] < 0) return `--${name} must not be negative`;
   }
@@ -34,6 +37,9 @@ function validate({ config, flags: values, isSet }: ExtensionSettings<Flags>): s
   }
   if (values["join-user"].includes(":")) {
     return "--join-user takes only a name; put the password in --join-password-file";
+  }
+  if (values["join-delete-user"] && ["", "root"].includes(values["join-user"])) {
+    return "--join-delete-user requires a --join-user other than root";
   }
   for (const [one, other] of [
     ["join-user", "join-password-file"],

@@ -14,6 +14,7 @@ export const flags = {
   "join-bootstrap-member": flag(group, "text", "", "The member with this name bootstraps a new cluster if nothing listens at any --join URL. Unset it once the cluster exists."),
   "join-user": flag(group, "text", "", "User with the root role, if the cluster has authentication enabled."),
   "join-password-file": flag(group, "text", "", "File with the password of --join-user."),
+  "join-delete-user": flag(group, "boolean", false, "Delete --join-user once this member is a voter."),
   "join-cacert": flag(group, "text", "", "CA certificates that verify the --join URLs."),
   "join-cert": flag(group, "text", "", "Client certificate for the --join URLs."),
   "join-key": flag(group, "text", "", "Key of --join-cert."),

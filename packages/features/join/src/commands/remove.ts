@@ -1,18 +1,14 @@
 /** `kvorum member remove`. The Helm chart runs it before it scales a cluster down. */
 
-import { referencedTimers } from "@kvorum/base/system";
 import { badArguments, CommandError } from "@kvorum/command-kit";
-import { defineRun, type Session } from "@kvorum/feature-kit/command";
+import { defineRun, removeMember, type Session, statusOf } from "@kvorum/feature-kit/command";
 import { isServerAbsent } from "@kvorum/net";
-import { type etcdserverpb, GrpcStatus } from "@kvorum/proto";
-import { type Client, ClientError, cluster, maintenance, pause } from "@kvorum/transport";
+import type { etcdserverpb } from "@kvorum/proto";
+import { ClientError, cluster, maintenance } from "@kvorum/transport";
 import { labelOf, type MemberState, planRemoval } from "./removal-plan.ts";
 
 type Member = etcdserverpb.Member;
 
-/** A cluster rejects removals for 5 s after a member has reconnected, and during an election. */
-const RETRY_LIMIT_MS = 60_000;
-const RETRY_INTERVAL_MS = 500;
 const PROBE_TIMEOUT_MS = 5000;
 
 export const run = defineRun(async (session) => {
@@ -41,7 +37,7 @@ export const run = defineRun(async (session) => {
   for (const target of plan) {
     const member = members[states.indexOf(target)]!;
     if (target.isLeader) await moveLeadership(session, member, remaining[0]!);
-    await remove(session, client, member.ID);
+    await removeMember(session, client, member.ID);
     session.note(`Removed ${labelOf(target)}.`);
   }
 });
@@ -83,18 +79,8 @@ function findTargets({ args, flags }: Session, members: readonly Member[]): Set<
 }
 
 async function examine(session: Session, member: Member, isTarget: boolean): Promise<MemberState> {
-  const { ID, clientURLs, isLearner, name } = member;
-  let leader = 0n;
-  try {
-    if (clientURLs.length > 0) {
-      const { client } = await session.lazyEtcd({ endpoints: clientURLs });
-      const status = await client.unary(maintenance.status, {});
-      // A member that advertises localhost cannot be examined from another host.
-      if (status.header?.memberId === ID) leader = status.leader;
-    }
-  } catch (error) {
-    if (!(error instanceof ClientError) || session.signal.aborted) throw error;
-  }
+  const { ID, isLearner, name } = member;
+  const leader = (await statusOf(session, member))?.leader ?? 0n;
   const id = ID.toString(16);
   return { id, name, isLearner, isLeader: leader === ID, isHealthy: leader !== 0n, isTarget };
 }
@@ -109,23 +95,5 @@ async function moveLeadership(session: Session, leader: Member, successor: Membe
     await client.unary(maintenance.moveLeader, { targetID: BigInt(`0x${successor.id}`) });
   } catch (error) {
     if (!(error instanceof ClientError) || error.code !== "NotLeader") throw error;
-  }
-}
-
-async function remove(session: Session, client: Client, ID: bigint): Promise<void> {
-  const deadlineMs = client.clock.monotonicMs() + RETRY_LIMIT_MS;
-  for (;;) {
-    try {
-      await client.unary(cluster.memberRemove, { ID });
-      return;
-    } catch (error) {
-      if (!(error instanceof ClientError)) throw error;
-      // An earlier attempt succeeded, but its response was lost.
-      if (error.code === "MemberNotFound") return;
-      const isTransient =
-        error.status === GrpcStatus.Unavailable || error.status === GrpcStatus.DeadlineExceeded;
-      if (!isTransient || client.clock.monotonicMs() > deadlineMs) throw error;
-    }
-    await pause(RETRY_INTERVAL_MS, session.signal, referencedTimers);
   }
 }

@@ -2,6 +2,7 @@
 
 export { hasValue, isSuperseded, statesBetween, transactionsOf } from "@kvorum/key-formats/planner";
 export { adminMethod } from "../calls/admin-call.ts";
+export { fetchMetrics } from "../metrics/fetch-metrics.ts";
 export { parsePastTime } from "../parse-time.ts";
 export {
   addRecord,
@@ -29,6 +30,7 @@ export {
 export { commandLine, connectionWords, suggest } from "./command-line.ts";
 export { clientPerEndpoint } from "./endpoint-clients.ts";
 export { diffLines } from "./line-diff.ts";
+export { removeMember, statusOf } from "./membership.ts";
 export { type Block, jsonText, printable } from "./output.ts";
 export {
   hidingWords,

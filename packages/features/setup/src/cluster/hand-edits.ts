@@ -74,7 +74,7 @@ export function handEdits(files: readonly MemberFile[], decided: ReadonlySet<str
     [
       `the members' ${CONFIG_FILE} files disagree, so it is unclear which settings the cluster shares:`,
       ...conflicts,
-      "For each, pass --set FLAG=VALUE or --unset FLAG to change all members, or --per-member FLAG to leave it as it is.",
+      "For each, pass --set FLAG=VALUE or --unset FLAG to kvorum init to change all members, or --per-member FLAG to leave it as it is.",
     ].join("\n"),
   );
 }

@@ -42,8 +42,15 @@ export const metricsUrl = ({ host, port }: Member): string =>
   `http://${isLoopback(host) ? bracketed(host) : "127.0.0.1"}:${port + 2}`;
 export const endpointsOf = (members: readonly Member[]): string => members.map(clientUrl).join();
 
-/** Parses the arguments of `kvorum init`, and checks them against each other and the inventory. */
-export function parseMembers(args: readonly string[], inventory: Inventory): Member[] {
+/**
+ * Parses the arguments of `kvorum init`, and checks them against each other and the inventory.
+ * @param replacement - returns the advice for replacing a member that has the same name or address
+ */
+export function parseMembers(
+  args: readonly string[],
+  inventory: Inventory,
+  replacement = (name: string): string => `add --replace ${name}`,
+): Member[] {
   const all = [...inventory.members];
   for (const argument of args) {
     const member = inventory.isLocal
@@ -52,7 +59,10 @@ export function parseMembers(args: readonly string[], inventory: Inventory): Mem
     if (member.port < 1 || member.port > MAX_CLIENT_PORT) {
       throw badArguments(`--port: the port of ${member.name} must be from 1 to ${MAX_CLIENT_PORT}`);
     }
-    for (const other of all) checkDistinct(member, other, inventory.members.includes(other));
+    for (const other of all) {
+      const advice = `; if ${other.name} is dead, ${replacement(other.name)}`;
+      checkDistinct(member, other, inventory.members.includes(other) ? advice : "");
+    }
     all.push(member);
   }
   return all.slice(inventory.members.length);
@@ -82,8 +92,7 @@ function parseRemoteMember(argument: string, port: number): Member {
   return { name, host: parseHost(argument.slice(separator + 1)), port };
 }
 
-function checkDistinct(member: Member, other: Member, isListed: boolean): void {
-  const advice = isListed ? `; if ${other.name} is dead, add --replace ${other.name}` : "";
+function checkDistinct(member: Member, other: Member, advice: string): void {
   // Names are folders, and some file systems ignore case.
   if (member.name.toLowerCase() === other.name.toLowerCase()) {
     throw badArguments(`the cluster already has a member named ${other.name}${advice}`);

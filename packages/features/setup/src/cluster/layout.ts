@@ -9,6 +9,8 @@ export const REPLACED_FOLDER = "replaced";
 /** Holds the files of revoked client keys. */
 export const REVOKED_FOLDER = "revoked";
 export const ISSUED_KEYS_FOLDER = "ca/issued";
+/** Has a file for each `kvorum member add` or `replace` that was interrupted. */
+export const UNFINISHED_FOLDER = "ca/unfinished";
 
 export const RESERVED_NAMES: readonly string[] = [
   INVENTORY_FILE,

@@ -32,6 +32,8 @@ export interface Joining {
   readonly via: readonly Member[];
   /** The name of a dead member to remove first, or empty. */
   readonly replaces: string;
+  /** Whether the member finishes its join without the operator, as after `kvorum member add`. */
+  readonly isUnattended?: boolean;
 }
 
 /** The temporary user with which a member adds itself to the cluster. */
@@ -108,6 +110,7 @@ function firstStartSections({ inventory, member, joining }: MemberPlan, home: st
       "join-key": join(home, "server.key"),
       "join-user": joinUser(member),
       "join-password-file": join(home, JOIN_PASSWORD_FILE),
+      ...(joining.isUnattended ? { "join-delete-user": true, "join-promote-after": "2s" } : {}),
     }),
   ];
 }

@@ -24,7 +24,7 @@ export const LOCAL_ADDRESS_GATE = "SetMemberLocalAddr=true";
 
 /** The keys that identify one member, or that apply to only one start. */
 const MEMBER_KEYS =
-  /^(name|data-dir|listen-(client|peer)-urls|advertise-client-urls|initial-(advertise-peer-urls|cluster(-state|-token)?)|root-password-file|force-new-cluster|config-file|version|join(-(replace|cacert|cert|key|user|password-file))?|(peer-|\w+-transport-security\.)?(client-)?(cert|key)-file)$/;
+  /^(name|data-dir|listen-(client|peer)-urls|advertise-client-urls|initial-(advertise-peer-urls|cluster(-state|-token)?)|root-password-file|force-new-cluster|config-file|version|join(-(replace|cacert|cert|key|user|password-file|delete-user|promote-after))?|(peer-|\w+-transport-security\.)?(client-)?(cert|key)-file)$/;
 /** The paths that a member writes, and that two members therefore cannot share. */
 const OUTPUT_KEYS = new Set(["audit-log-path", "log-outputs", "wal-dir", "backup-work-dir"]);
 const STREAMS = new Set(["", "-", "default", "stderr", "stdout", "systemd/journal"]);

@@ -3,6 +3,10 @@ import type { Extension } from "@kvorum/server/extension";
 import { LEAF_DAYS } from "../x509/validity.ts";
 
 const days = uint("days", "how long the new certificates are valid", BigInt(LEAF_DAYS));
+const perMember = list(
+  "per-member",
+  "the flags that differ between members on purpose, and are not carried over",
+);
 
 /** @param loadExtensions - returns the features of a member, whose flags `--set` accepts */
 export const initCommand = (loadExtensions: () => Promise<readonly Extension[]>): Command => ({
@@ -28,10 +32,7 @@ export const initCommand = (loadExtensions: () => Promise<readonly Extension[]>)
       isVerbatim: true,
     },
     list("unset", "the flags to remove from the settings of all members"),
-    list(
-      "per-member",
-      "the flags that differ between members on purpose, and are not carried over",
-    ),
+    perMember,
     bool("kubernetes", "leave compaction to kube-apiserver, and issue its certificate"),
     text("replace", "the name of a dead member that the new member replaces"),
     list("remove", "the names of members to remove from --out; takes no arguments"),
@@ -45,6 +46,42 @@ export const initCommand = (loadExtensions: () => Promise<readonly Extension[]>)
 });
 
 const dir = text("dir", "the directory that kvorum init wrote", "cluster");
+
+/**
+ * Returns the subcommands `add` and `replace` of `kvorum member`.
+ * @param loadExtensions - returns the features of a member, which validate its settings
+ */
+export function newMemberCommands(loadExtensions: () => Promise<readonly Extension[]>): Command[] {
+  const flags = [
+    bool("apply", "carry out the plan instead of only printing it"),
+    dir,
+    list("listen", "the IP address to listen on if it is not the member's, as behind NAT"),
+    perMember,
+    days,
+  ];
+  const load = (mode: "add" | "replace") => async () =>
+    (await import("./new-member.ts")).defineNewMember(mode, await loadExtensions());
+  const notes =
+    "It needs the root role. Then start the new member, which joins as a learner and promotes itself. In a --local cluster, pass only the name. A rerun finishes an interrupted run.";
+  return [
+    {
+      name: "add",
+      positionals: "<name=address>",
+      summary: "Writes the folder of a new member, and lets that member join",
+      notes,
+      flags,
+      load: load("add"),
+    },
+    {
+      name: "replace",
+      positionals: "<name | name=address>",
+      summary: "Removes a dead member, revokes its keys, and writes the folder of its successor",
+      notes,
+      flags,
+      load: load("replace"),
+    },
+  ];
+}
 
 const caFlags = [
   dir,

@@ -1,1 +1,1 @@
-export { certCommand, initCommand, upCommand } from "./command.ts";
+export { certCommand, initCommand, newMemberCommands, upCommand } from "./command.ts";

@@ -39,10 +39,16 @@ export class ClusterSettings {
   readonly #files = new Map<string, Uint8Array>();
 
   /** @param before - the inventory before this run. It has no members if the cluster is new. */
-  constructor(session: Session, out: string, before: Inventory, extensions: readonly Extension[]) {
+  constructor(
+    session: Session,
+    out: string,
+    before: Inventory,
+    extensions: readonly Extension[],
+    request: SettingsRequest = parseSettingsRequest(session.flags, extensions),
+  ) {
     this.#out = out;
     this.#extensions = extensions;
-    this.#request = parseSettingsRequest(session.flags, extensions);
+    this.#request = request;
     this.#existing = readMemberFiles(resolve(out), before);
     const { set, unset, files } = this.#request;
     const decided = new Set([...Object.keys(set), ...unset, ...session.flags.list("per-member")]);

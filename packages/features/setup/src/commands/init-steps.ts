@@ -19,6 +19,8 @@ export interface InitSteps {
   check(out: string, inventory: Pick<Inventory, "isLocal">): void;
   newCluster(out: string, inventory: Inventory): Step[];
   joining(out: string, inventory: Inventory, added: readonly Member[], joining: Joining): Step[];
+  /** Returns the steps that install and start members. */
+  start(out: string, inventory: Inventory, members: readonly Member[]): Step[];
   removal(out: string, removal: Removal): Step[];
   /** Returns the command that renews the certificates. */
   renewal(out: string): string;
@@ -28,6 +30,7 @@ export const posixSteps: InitSteps = {
   check: () => {},
   newCluster: newClusterSteps,
   joining: joinSteps,
+  start: startSteps,
   removal: removalSteps,
   renewal: (out) => sh`kvorum cert renew --dir ${out}`,
 };

@@ -75,7 +75,7 @@ export const run: Run = defineOfflineRun(async (session) => {
   if (missing.length > 0) throw notEnforced(missing);
 });
 
-async function isDirectoryOf(
+export async function isDirectoryOf(
   session: Session,
   { path, inventory }: ClusterDirectory,
   members: readonly ListedMember[],

@@ -120,6 +120,7 @@ export const windowsSteps: InitSteps = {
   },
   newCluster,
   joining,
+  start: (out, inventory, members) => [startStep(out, inventory, members)],
   removal: (out, { remaining, names, joinUsers }) => [
     ...(joinUsers.length === 0
       ? []

@@ -119,7 +119,7 @@ for (const [page, expected] of [
     "docs/develop/plain-api.md",
     /\nhello\{"revision":3,.*"changes":\[\{"type":"put","key":"app\/greeting","value":"hi"/s,
   ],
-  ["docs/start/secure-cluster.md", /etcdctl user delete join-infra2\n$/],
+  ["docs/start/secure-cluster.md", /Stored the settings in cluster\/cluster\.json/],
   ["docs/develop/v2.md", /"action":"get".*\nhello\n\/message\nhello\n/s],
   ["docs/operate/proxies.md", /^OK\ngreeting\nhello\ngreeting\nhello\nOK\nteam-a\/color\nblue\n$/],
   [

@@ -210,9 +210,22 @@ async function recoverQuorum(operator: Operator): Promise<void> {
 async function replaceMember(operator: Operator): Promise<void> {
   const [member] = operator.shuffledMembers();
   await member.stop("SIGKILL");
-  const oldKeys = await joinAgain(operator, member);
-  await operator.run(`kvorum cert revoke ${oldKeys}`);
+  // The commands of the last release have no `member replace`.
+  if (!operator.cluster.isCurrent) {
+    await operator.run(`kvorum cert revoke ${await joinAgain(operator, member)}`);
+    return;
+  }
+  member.wipeDisk();
+  await operator.run(`kvorum member replace ${member.name} ${PER_MEMBER} --apply`);
+  member.install();
+  await operator.start(member);
+  await operator.run(`env ETCDCTL_ENDPOINTS=${member.url} etcdctl endpoint health`);
+  await eventually(async () =>
+    assert.doesNotMatch(await operator.runOnce("etcdctl user list"), /join-/),
+  );
 }
+
+const PER_MEMBER = "--per-member join-replace-after,join-promote-after,join-delete-user";
 
 /** Follows the steps of `kvorum init --replace` on an empty disk. Returns the old member's folder. */
 async function joinAgain(operator: Operator, member: Member): Promise<string> {
@@ -220,8 +233,7 @@ async function joinAgain(operator: Operator, member: Member): Promise<string> {
   const replacedFolders = (): Set<string> => new Set(fs.globSync("cluster/replaced/*"));
   const before = replacedFolders();
   member.wipeDisk();
-  const edited = "--per-member join-replace-after,join-promote-after";
-  await operator.runOnce(`kvorum init --local ${name} --replace ${name} ${edited}`);
+  await operator.runOnce(`kvorum init --local ${name} --replace ${name} ${PER_MEMBER}`);
   member.install();
   const admin = new Caller("cluster/admin/root").grpc(...operator.cluster.members);
   const password = fs.readFileSync(`cluster/${name}/join-password`, "utf8").trim();
