@@ -30,6 +30,7 @@ export const JOBS: Readonly<Record<string, Job>> = {
   access: { run: changeAccess },
   schema: { run: changeSchema },
   import: { run: importConfig },
+  sync: { run: syncFolder },
   revert: { run: revertMistake },
   "fill-quota": { run: fillQuota },
   restore: { run: restoreToTime, ...ON_CURRENT },
@@ -105,8 +106,8 @@ async function changeSchema(operator: Operator): Promise<void> {
   operator.intent.maximum = maximum;
 }
 
-/** Imports up to 300 keys, which can take several transactions. */
-async function importConfig(operator: Operator): Promise<void> {
+/** Writes a file of up to 300 keys, which can take several transactions. */
+function editConfig(operator: Operator): void {
   const { random } = operator;
   const entries = Array.from({ length: 1 + random.below(300) }, (_, index) => [
     `key-${index}`,
@@ -114,7 +115,28 @@ async function importConfig(operator: Operator): Promise<void> {
   ]);
   operator.intent.config = Object.fromEntries(entries) as Record<string, string>;
   fs.writeFileSync("config.yaml", JSON.stringify(operator.intent.config));
+}
+
+async function importConfig(operator: Operator): Promise<void> {
+  editConfig(operator);
   await operator.run(`kvorum import config.yaml --prefix ${CONFIG} --prune --apply`);
+}
+
+/** Changes a schema together with its value. The new schema rejects the old value. */
+async function syncFolder(operator: Operator): Promise<void> {
+  const size = 1000 + operator.random.below(1000);
+  editConfig(operator);
+  fs.writeFileSync("size.schema.json", JSON.stringify({ const: size }));
+  fs.writeFileSync("settings.yaml", `size: ${size}`);
+  const keys = [
+    { prefix: CONFIG, from: "config.yaml" },
+    { prefix: SETTINGS, from: "settings.yaml" },
+  ];
+  const parts = { access: "access.yaml", schemas: { [SETTINGS]: "size.schema.json" }, keys };
+  fs.writeFileSync("kvorum.yaml", JSON.stringify(parts));
+  await operator.run("kvorum sync . --prune --apply");
+  await operator.run("kvorum sync . --prune --check");
+  operator.intent.maximum = size;
 }
 
 async function revertMistake(operator: Operator): Promise<void> {
