@@ -57,6 +57,10 @@ class Script {
         return put({ value: latin1ToBytes(text), lease: BigInt(number) });
       case "wait":
         return put({ value: latin1ToBytes(text), lease: BigInt(/\/(\d)/.exec(name)![1]!) });
+      case "campaign": {
+        const requestPut = { key, value: latin1ToBytes(text), lease: BigInt(number) };
+        return wrap(RequestField.TXN, pb.encodeTxnRequest({ success: [{ requestPut }] }));
+      }
       case "acquire":
         return put({ value: latin1ToBytes(consulValue(text)) });
       case "delete":
@@ -203,4 +207,13 @@ test("a Consul key is omitted if its session would have deleted it", () => {
   const script = new Script(consulLock("delete"));
   applyCorrections(script.store, correctionsOf(consulLock("delete"), "acquire consul/k s2"));
   assert.equal(script.value("consul/k"), null);
+});
+
+test("a new registration that is named like a waiter supersedes no deleted one", () => {
+  const after = (step: string) =>
+    namesOf("put s/1 a:80 1; put s/2 b:80 2", `delete s/ s0; ${step}`);
+  for (const value of ["10.0.0.3:80", '{"Addr":"c:80"}', "grpc://c:80?a"])
+    assert.equal(after(`put s/3 ${value} 3`), "");
+  assert.equal(after("campaign s/3 c:80 3"), "s/1 s/2");
+  assert.equal(after("put s/3 2027-01-10T07:45:12 3"), "s/1 s/2");
 });

@@ -14,6 +14,7 @@ import {
   type ApplyOutcome,
   AuthField,
   compareText,
+  RequestField,
   readKeyspaceImage,
   type Store,
   USER_ROOT,
@@ -30,6 +31,9 @@ interface Holder {
 
 /** More than the header line of a Consul key. */
 const CONSUL_HEADER_BYTES = 256;
+
+/** An address that is a whole value, a JSON string or the authority of a URL. */
+const HOST_PORT = /(^|["/])[\w.-]+:\d{2,5}($|["/?])/;
 
 const hashOf = (value: Uint8Array | string): string => hash("sha256", value, "base64");
 
@@ -91,7 +95,7 @@ export class Evidence implements HistoryObserver {
     if (requestField === AuthField.ROLE_GRANT_PERMISSION) this.#checkRevocations(store);
     if (event !== null && !(event instanceof Error) && event.previous === null)
       this.#checkV2Key(store, event.node.path);
-    this.#readChanges(store);
+    this.#readChanges(store, requestField === RequestField.PUT);
   }
 
   skippedTo(store: Store, isSameLog: boolean): void {
@@ -116,7 +120,7 @@ export class Evidence implements HistoryObserver {
     return this.#leased.size + this.#sessions.size > 0;
   }
 
-  #readChanges({ history, revision }: Store): void {
+  #readChanges({ history, revision }: Store, isPlainPut = false): void {
     const fromRevision = this.#revision + 1;
     this.#revision = revision;
     if (fromRevision > revision || !this.#hasHolders) return;
@@ -135,7 +139,9 @@ export class Evidence implements HistoryObserver {
       else if (queue !== undefined || this.#leased.has(key) || this.#sessions.has(key)) {
         const entry = mvccpb.decodeKeyValue(event.record);
         this.#checkKey(key, entry);
-        if (entry.lease !== 0n && queueOf(key, entry.lease) !== null)
+        if (entry.lease === 0n || queueOf(key, entry.lease) === null) return true;
+        // Registrations can be named like waiters, but locks and elections enqueue in a transaction.
+        if (!isPlainPut || !HOST_PORT.test(bytesToLatin1(entry.value)))
           queue?.put(key, entry.createRevision);
       }
       return true;
