@@ -102,12 +102,14 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     assert.deepEqual(await page.locator(".diff-line.removed bdi").allTextContents(), ["a", "D"]);
     await assertAccessible(page);
     await submit(page, "Merge and review");
-    await page.locator(".diff-line.added", { hasText: "D" }).waitFor();
-    assert.deepEqual(await page.locator(".diff-line.removed bdi").allTextContents(), ["d"]);
+    await page.locator(".diff-line.added", { hasText: "1a" }).waitFor();
+    await page.getByText("The merge is not saved yet").waitFor();
+    assert.deepEqual(await page.locator(".diff-line.removed bdi").allTextContents(), ["a"]);
     await button(page, "Save").click();
     await button(page, "Edit").waitFor();
     assert.deepEqual(await stored("conflict"), { conflict: "1a\nb\nc\nD\n" });
     await editAgainst("2", "other");
+    await page.getByText("both edits change the same or adjacent lines").waitFor();
     assert.equal(await button(page, "Merge and review").count(), 0);
     await submit(page, "Overwrite");
     assert.deepEqual(await stored("conflict"), { conflict: "21a\nb\nc\nD\n" });

@@ -3,35 +3,28 @@
 import { toBytes } from "@kvorum/key-formats/bytes";
 import { bareValue, keepingLock } from "@kvorum/key-formats/consul";
 import { isKubernetesValue } from "@kvorum/key-formats/kubernetes";
-import { useMemo } from "preact/hooks";
 import { call } from "../../../api/client.ts";
+import { useResource } from "../../../api/hooks.ts";
 import { orNull } from "../../../api/problem.ts";
 import type { Attempt } from "../../../api/timeout.ts";
 import { Button } from "../../../ui/button.tsx";
 import { defineDialog, FormDialog, useClose } from "../../../ui/dialogs/index.ts";
 import { SafeText } from "../../../ui/safe-text.tsx";
-import { Notice } from "../../../ui/states.tsx";
+import { ErrorState, Notice } from "../../../ui/states.tsx";
 import { toast } from "../../../ui/toast.tsx";
 import { type FullEntry, noteWrite, readKey } from "../data/store.ts";
-import { merge } from "../value/merge.ts";
 import type { BrokenSyntax } from "../value/syntax-check.ts";
 import { ValueDiff } from "../value/value-diff.tsx";
 import { inputOf, valueOfInput } from "../value/value-input.tsx";
 import { drafts, finishDraft, setDraft } from "./drafts.ts";
 import { useKubernetesGuard } from "./kubernetes-guard.tsx";
 
-export interface Merge {
-  readonly before: string;
-  readonly after: string;
-  /** The revision of the other client's edit. */
-  readonly revision: number;
-}
-
 interface Edit {
   /** The entry that the edit started from. */
   readonly base: FullEntry;
   readonly value: string;
-  onMerge(merge: Merge): void;
+  /** Receives the revision of the other client's edit. */
+  onMerge(revision: number): void;
 }
 
 interface Conflict {
@@ -141,10 +134,11 @@ const resolveConflict = defineDialog<Edit & Conflict, FullEntry | null>({
 function ConflictDialog({ edit, theirs }: { edit: Edit; theirs: FullEntry | null }) {
   const { base, value: mine } = edit;
   const close = useClose();
-  const merged = useMemo(
-    () => theirs && merge(bareValue(base), mine, bareValue(theirs)),
+  const { data: result, error } = useResource(
+    async () => theirs && (await import("../value/merge.ts")).merge(base.key, bareValue(base), mine, bareValue(theirs)),
     [theirs?.revision],
   );
+  const merged = result && "text" in result ? result.text : null;
   const overwrite = async ({ signal }: Attempt) => {
     if ((await compareAndSet(edit, theirs, signal)) !== null) throw keyHasChanged();
   };
@@ -154,7 +148,7 @@ function ConflictDialog({ edit, theirs }: { edit: Edit; theirs: FullEntry | null
   };
   const applyMerge = () => {
     const { format } = drafts.peek().get(base.key)!.input;
-    edit.onMerge({ before: mine, after: merged!, revision: theirs!.revision });
+    edit.onMerge(theirs!.revision);
     setDraft(base.key, { base: theirs!, input: inputOf(merged!, format) });
     close();
   };
@@ -182,6 +176,12 @@ function ConflictDialog({ edit, theirs }: { edit: Edit; theirs: FullEntry | null
           ? `The lines marked − are stored at revision ${theirs.revision}, and those marked + are your unsaved edit.`
           : "Your edit was not saved, because the key has been deleted."}
       </p>
+      {result && "reason" in result && (
+        <Notice tone="warning">
+          The edits cannot be merged, because <SafeText text={result.reason} />.
+        </Notice>
+      )}
+      <ErrorState error={error} />
       {theirs === null && base.lease !== null && (
         <Notice tone="warning">
           The key had a lease. If you create it again, it will be permanent.

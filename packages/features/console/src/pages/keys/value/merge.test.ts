@@ -1,80 +1,87 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as fc from "fast-check";
+import { SeededRandom } from "@kvorum/base";
+import { testSeeds } from "@kvorum/base/testing";
+import { parse, stringify } from "yaml";
 import { merge } from "./merge.ts";
 
-test("edits merge only if they do not touch", () => {
-  assert.equal(merge("a\nb\nc\nd\n", "A\nb\nc\nd\n", "a\nb\nc\nD\n"), "A\nb\nc\nD\n");
-  assert.equal(merge("a\nb\n", "A\nb\n", "x\nb\n"), null);
-  assert.equal(merge("a\nb\n", "A\nb\n", "a\nB\n"), null);
-  assert.equal(merge("a\n", "a\nb\n", "a\nc\n"), null);
+function merged(base: string, mine: string, theirs: string, key = "k"): string {
+  const result = merge(key, base, mine, theirs);
+  return "text" in result ? result.text : `no merge: ${result.reason}`;
+}
+
+test("an edit stays in its object after the other side has sorted the keys", () => {
+  const base = '{"staging":{"replicas":1,"debug":false},"prod":{"replicas":3,"debug":false}}';
+  assert.equal(
+    merged(base, base.replace("false", "true"), '{"prod":{"debug":false,"replicas":5},"staging":{"debug":false,"replicas":1}}'),
+    '{"prod":{"debug":false,"replicas":5},"staging":{"debug":true,"replicas":1}}',
+  );
 });
 
-test("an edit is not applied to another section with equal lines", () => {
-  const section = (name: string, replicas: number) =>
-    `${name}:\n  a: 1\n  replicas: ${replicas}\n  b: 2\n`;
-  const text = (staging: number, production = 3) =>
-    section("staging", staging) + section("production", production);
-  assert.equal(merge(text(3), text(0), text(5)), null);
-  assert.equal(merge(text(3), text(0), section("production", 3)), null);
-  const added = section("dev", 3);
-  assert.equal(merge(text(3), text(0), added + text(3)), added + text(0));
-  assert.equal(merge(text(3), text(0), text(3, 9)), text(0, 9));
+test("overlapping changes are named, and a list is one value", () => {
+  const list = (...items: string[]) => JSON.stringify({ up: { hosts: items } }, null, 2);
+  assert.equal(merged(list("a", "b"), list("a", "B"), list("b", "c")), "no merge: both edits change up.hosts");
+  assert.equal(merged('{"a":{"x":1},"b":2}', '{"b":3}', '{"a":{"x":5}}'), "no merge: both edits change a, b");
+  assert.equal(merged("[1]", "[2]", "[3]"), "no merge: both edits change the whole value");
+  assert.equal(merged('{"a":1}', '{"a":2}', '{"a":2.0,"b":1}'), '{"a":2.0,"b":1}');
+  assert.match(merged('{"a":1}', '{"a":2,}', '{"a":1,"b":1}'), /your edit is not valid JSON/);
+  assert.match(merged('{"a":1}', '{"a":2}', '{"b":1,"b":2}'), /the stored value .* duplicate field/);
 });
 
-test("a merge contains each side's edits at their own positions", async () => {
-  // Few distinct lines make many positions look alike.
-  const line = fc.record({
-    text: fc.constantFrom("x", "y", "z"),
-    side: fc.constantFrom("mine", "theirs", "", "", "", "", "", ""),
-    isInsertion: fc.boolean(),
+test("a merge keeps the stored spacing, digits and comments", () => {
+  const id = "12345678901234567890";
+  assert.equal(
+    merged(`{"a":1,"id":${id}0}`, `{\n  "a": 1.50,\n  "id": ${id}1\n}`, `{ "id": ${id}0, "a": 1, "e": { } }\n`),
+    `{ "id": ${id}1, "a": 1.50, "e": { } }\n`,
+  );
+  assert.equal(
+    merged("a: 1\nb:\n  c: 2\n", `a: ${id}\nb:\n  c: 2\n`, "# note\nb:\n    c: 0x10 # hex\na: 1\n"),
+    `# note\nb:\n    c: 0x10 # hex\na: ${id}\n`,
+  );
+  assert.equal(merged("a: 1\nb: 2\nc: 3\n", "a: 1 # mine\nb: 2\nc: 3\n", "a: 1\nb: 2\nc: 4\n"), "a: 1 # mine\nb: 2\nc: 4\n");
+});
+
+test("YAML is not merged if an alias would carry the edit to another field", () => {
+  const result = merged("a: {x: 1}\nb: {x: 1}\n", "a: {x: 2}\nb: {x: 1}\n", "a: &s {x: 1}\nb: *s\n");
+  assert.match(result, /^no merge: .*other fields/);
+});
+
+test("other text merges by lines", () => {
+  assert.equal(merged("a\nb\nc\n", "A\nb\nc\n", "a\nb\nC\n", "k.yaml"), "A\nb\nC\n");
+  assert.match(merged("a\nb\n", "A\nb\n", "a\nB\n"), /adjacent lines/);
+});
+
+type Side = "mine" | "theirs";
+/** Returns a field's value after the given sides' edits, or undefined if it does not exist then. */
+type Field = (sides: readonly Side[], shuffle: boolean) => unknown;
+
+function randomObject(random: SeededRandom, depth: number): Field {
+  const leaf = () => [0, 1, false, null, "x", "1", [1, { a: 0 }], {}][random.below(8)];
+  const fields = ["a", "b", "c", "1"].map((name): [string, Field] => {
+    if (depth < 2 && random.chance(1, 3)) return [name, randomObject(random, depth + 1)];
+    const editor = (["mine", "theirs", null, null] as const)[random.below(4)];
+    const [before, after] = [0, 1].map(() => (random.chance(1, 4) ? undefined : leaf()));
+    return [name, (sides) => (editor && sides.includes(editor) ? after : before)];
   });
-  let merges = 0;
-  const property = fc.property(fc.array(line, { maxLength: 14, size: "max" }), (lines) => {
-    const editedBy = (...sides: string[]) =>
-      lines
-        .map(({ text, side, isInsertion }, i) => {
-          if (!sides.includes(side)) return `${text}\n`;
-          return `${side} ${i}\n${isInsertion ? `${text}\n` : ""}`;
-        })
-        .join("");
-    const merged = merge(editedBy(), editedBy("mine"), editedBy("theirs"));
-    if (merged === null) return;
-    assert.equal(merged, editedBy("mine", "theirs"));
-    merges++;
-  });
-  await fc.assert(property, { seed: 1, numRuns: 2000 });
-  assert.ok(merges > 1000, `${merges} merges`);
-});
+  return (sides, shuffle) => {
+    const ordered = fields.map((field) => ({ field, rank: shuffle ? random.below(100) : 0 })).sort((a, b) => a.rank - b.rank);
+    const entries = ordered.map(({ field: [name, value] }) => [name, value(sides, shuffle)]);
+    return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+  };
+}
 
-test("one line of JSON merges by field, and keeps its spacing and digits", () => {
-  const json = (a: string, b: string) =>
-    `{"a": ${a}, "b": ${b},"id":12345678901234567890,"s":"x,\\"{", "e": { } }\n`;
-  assert.equal(merge(json("1", "2"), json("1.50", "2"), json("1", "[3]")), json("1.50", "[3]"));
-  assert.equal(merge(json("1", "2"), json("3", "2"), json("4", "2")), null);
-  assert.equal(merge('{"a":1,"b":2}', '{"x":1,"a":1,"b":2}', '{"a":1,"b":2,"x":2}'), null);
-  assert.equal(merge('{"a":1,"b":2}', '{"a":1}', '{"a":1,"b":3}'), null);
-  assert.equal(merge('{"a":{"x":1},"b":2}', '{"b":2}', '{"a":{"x":5},"b":2}'), null);
-});
-
-test("a merge of JSON applies both sides' changes to the right fields", async () => {
-  const side = fc.constantFrom("mine", "theirs", "");
-  const field = fc.record({ side, isDeleted: fc.boolean() });
-  const objects = fc.array(fc.array(field, { maxLength: 3 }), { maxLength: 4 });
-  const property = fc.property(objects, (groups) => {
-    const editedBy = (...sides: string[]) => {
-      const entries = (fields: (typeof groups)[number]) =>
-        fields.flatMap(({ side, isDeleted }, i) =>
-          !sides.includes(side) ? [[`f${i}`, 0]] : isDeleted ? [] : [[`f${i}`, side]],
-        );
-      return JSON.stringify(
-        Object.fromEntries(
-          groups.map((fields, i) => [`g${i}`, Object.fromEntries(entries(fields))]),
-        ),
-      );
+test("a merge of reordered and reformatted documents has exactly both sides' changes", () => {
+  for (const seed of testSeeds("300")) {
+    const random = new SeededRandom(seed);
+    const document = randomObject(random, 0);
+    const isYaml = seed % 2 === 0;
+    const textOf = (...sides: Side[]) => {
+      const value = document(sides, true);
+      if (!isYaml) return JSON.stringify(value, null, ["", "  ", "\t"][random.below(3)]);
+      return stringify(value, { indent: 2 + random.below(3), indentSeq: random.chance(1, 2), aliasDuplicateObjects: false });
     };
-    const merged = merge(editedBy(), editedBy("mine"), editedBy("theirs"));
-    if (merged !== null) assert.equal(merged, editedBy("mine", "theirs"));
-  });
-  await fc.assert(property, { seed: 1, numRuns: 3000 });
+    const text = merged(textOf(), textOf("mine"), textOf("theirs"), isYaml ? "k.yaml" : "k");
+    assert.doesNotMatch(text, /^no merge/, `seed ${seed}`);
+    assert.deepEqual(isYaml ? parse(text) : JSON.parse(text), document(["mine", "theirs"], false), `seed ${seed}`);
+  }
 });

@@ -1,67 +1,81 @@
-/** Merges two edits of a value line by line, or field by field if it is one line of JSON. */
-
-import { diffArrays } from "diff";
-import { detectFormat, isBinary, jsonError } from "./formats.ts";
-import { MAX_EDITS } from "./line-diff.ts";
-
-/** Replaces the lines of the base from `from` (inclusive) to `to` (exclusive). */
-interface Edit {
-  readonly from: number;
-  readonly to: number;
-  readonly lines: string[];
-}
-
 /**
- * Three-way merge: applies the edits of both sides at their positions in `base`. A patch could
- * instead apply to equal lines in another section. Returns null if edits of the two sides touch.
+ * Merges two edits of a value: JSON and YAML by their parsed values, and other text by lines. The
+ * parsers are large, so import this module on first use.
  */
-export function merge(base: string, mine: string, theirs: string): string | null {
-  if ([base, mine, theirs].some(isBinary)) return null;
-  const texts = [base, mine, theirs];
-  if (base.trim().includes("\n") || texts.some((text) => detectFormat("", text) !== "json"))
-    return mergeVersions(texts.map((text) => text.match(/[^\n]*\n|[^\n]+/g) ?? []));
-  const merged = mergeVersions(texts.map(jsonParts));
-  if (merged === null || jsonError(merged) !== null) return null;
-  // Both sides may have added a field with the same name. Parsing drops one of them.
-  const hasDuplicate =
-    jsonParts(JSON.stringify(JSON.parse(merged))).length !== jsonParts(merged).length;
-  return hasDuplicate ? null : merged;
-}
 
-/** Splits JSON into brackets, commas, and the fields and elements between them. No character is lost. */
-function jsonParts(json: string): string[] {
-  return json.match(/\s*[{}[\],]\s*|(?:"[^"\\]*(?:\\.[^"\\]*)*"|[^{}[\],"]+)+/g) ?? [];
-}
+import { canonical, json, type Path, type Syntax, type Tree, yaml } from "./documents.ts";
+import { detectFormat, isBinary } from "./formats.ts";
+import { mergeText } from "./merge-text.ts";
 
-function mergeVersions(versions: string[][]): string | null {
-  // Among repeated lines, an edit has several possible positions. A comparison from the start finds
-  // the last one, and a comparison from the end finds the first. Both must have the same result.
-  const forward = mergeLines(versions)?.join("");
-  const backward = mergeLines(versions.map((lines) => lines.toReversed()))
-    ?.reverse()
-    .join("");
-  return forward === backward ? (forward ?? null) : null;
-}
+export type MergeResult = { readonly text: string } | { readonly reason: string };
 
-function mergeLines([base = [], mine = [], theirs = []]: string[][]): string[] | null {
-  const [myEdits, theirEdits] = [editsOf(base, mine), editsOf(base, theirs)];
-  if (!myEdits || !theirEdits) return null;
-  if (myEdits.some((a) => theirEdits.some((b) => a.from <= b.to && b.from <= a.to))) return null;
-  const parts: string[][] = [];
-  let position = 0;
-  for (const { from, to, lines } of [...myEdits, ...theirEdits].sort((a, b) => a.from - b.from)) {
-    parts.push(base.slice(position, from), lines);
-    position = to;
+const MAX_NAMED_FIELDS = 10;
+/** Each field that is copied into JSON parses the value again. */
+const MAX_COPIED_CHARACTERS = 200 << 20;
+
+export function merge(key: string, base: string, mine: string, theirs: string): MergeResult {
+  if ([base, mine, theirs].some(isBinary)) return { reason: "the value is binary" };
+  const format = detectFormat(key, base);
+  const syntax = format === "json" ? json : yaml;
+  const original = format === "text" ? null : syntax.parse(base);
+  const byLines = mergeText(base, mine, theirs);
+  if (original === null) {
+    if (format === "json") return { reason: "the value has a duplicate field" };
+    return byLines === null ? { reason: "both edits change the same or adjacent lines" } : { text: byLines };
   }
-  return [...parts, base.slice(position)].flat();
+  const [myTree, theirTree] = [syntax.parse(mine), syntax.parse(theirs)];
+  if (myTree === null || theirTree === null) {
+    const owner = myTree === null ? "your edit" : "the stored value";
+    return { reason: `${owner} is not valid ${format.toUpperCase()}, or has a duplicate field` };
+  }
+  const changes: Changes = { mine: [], conflicts: [] };
+  const expected = canonical(mergeTrees([], { base: original, mine: myTree, theirs: theirTree }, changes));
+  if (changes.conflicts.length > 0) return { reason: `both edits change ${namesOf(changes.conflicts, syntax)}` };
+  const isRight = (text: string | null): text is string => text !== null && canonical(syntax.parse(text) ?? undefined) === expected;
+  // The merge by lines also keeps the comments and the layout that the user has changed.
+  if (isRight(byLines)) return { text: byLines };
+  const text = copied(syntax, mine, theirs, changes.mine);
+  return isRight(text) ? { text } : { reason: "your edit cannot be applied without changing other fields" };
 }
 
-/** Returns undefined if there are too many edits. */
-function editsOf(base: string[], changed: string[]): Edit[] | undefined {
-  let to = 0;
-  return diffArrays(base, changed, { maxEditLength: MAX_EDITS })?.flatMap((part) => {
-    const from = to;
-    if (!part.added) to += part.value.length;
-    return part.added || part.removed ? { from, to, lines: part.added ? part.value : [] } : [];
-  });
+interface Changes {
+  /** The fields that only the user has changed. */
+  readonly mine: Path[];
+  readonly conflicts: Path[];
+}
+
+/** Returns the merged value, or undefined if the field is deleted. */
+function mergeTrees(
+  path: Path,
+  { base, mine, theirs }: Record<"base" | "mine" | "theirs", Tree | undefined>,
+  changes: Changes,
+): Tree | undefined {
+  if (typeof base === "object" && typeof mine === "object" && typeof theirs === "object") {
+    const merged = new Map<string, Tree>();
+    for (const name of new Set([...theirs.keys(), ...mine.keys(), ...base.keys()])) {
+      const field = { base: base.get(name), mine: mine.get(name), theirs: theirs.get(name) };
+      const value = mergeTrees([...path, name], field, changes);
+      if (value !== undefined) merged.set(name, value);
+    }
+    return merged;
+  }
+  if ([base, theirs].some((other) => canonical(other) === canonical(mine))) return theirs;
+  (canonical(theirs) === canonical(base) ? changes.mine : changes.conflicts).push(path);
+  return mine;
+}
+
+/** Returns null if the library cannot make the change, as for a field behind a YAML alias. */
+function copied(syntax: Syntax, source: string, target: string, paths: readonly Path[]): string | null {
+  if (paths.length * target.length > MAX_COPIED_CHARACTERS) return null;
+  try {
+    return syntax.copyFields(source, target, paths);
+  } catch {
+    return null;
+  }
+}
+
+function namesOf(paths: readonly Path[], syntax: Syntax): string {
+  const names = paths.map((path) => path.slice(syntax === yaml ? 1 : 0).join(".") || "the whole value");
+  const unnamed = names.length - MAX_NAMED_FIELDS;
+  return names.slice(0, MAX_NAMED_FIELDS).join(", ") + (unnamed > 0 ? ` and ${unnamed} more` : "");
 }
