@@ -3,6 +3,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { HttpClient } from "@kvorum/net";
 import { type Member, metricsUrl } from "../cluster/inventory.ts";
 import { CONFIG_FILE } from "../cluster/layout.ts";
 
@@ -46,9 +47,7 @@ export class LocalMember {
 export async function readyStatus(member: Member): Promise<number | null> {
   try {
     const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
-    const response = await fetch(`${metricsUrl(member)}/readyz`, { signal });
-    await response.body?.cancel();
-    return response.status;
+    return (await new HttpClient().send(metricsUrl(member), { path: "/readyz", signal })).status;
   } catch {
     return null;
   }
