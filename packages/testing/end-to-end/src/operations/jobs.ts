@@ -5,6 +5,7 @@ import fs from "node:fs";
 import { repositoryRoot } from "@kvorum/testkit";
 import { APIS, APP, Caller, GATEWAY } from "./apis.ts";
 import { CONFIG, checkOutageIsReported, SETTINGS } from "./checks.ts";
+import { WRITES } from "./clients.ts";
 import { type InitCluster, type Member, QUOTA_BYTES } from "./cluster.ts";
 import { eventually, type Operator } from "./operator.ts";
 
@@ -25,6 +26,7 @@ const ON_CURRENT = { controlsMembers: true, isPossible: ({ isCurrent }: InitClus
 
 export const JOBS: Readonly<Record<string, Job>> = {
   revoke: { run: revokeClient },
+  "revoke-root": { run: revokeAdministrator },
   rekey: { run: replaceMemberKeys },
   renew: { run: async (operator) => void (await operator.run("kvorum cert renew")) },
   access: { run: changeAccess },
@@ -61,14 +63,24 @@ async function applyFiles(operator: Operator): Promise<void> {
 
 async function revokeClient(operator: Operator): Promise<void> {
   const issued = await operator.runOnce("kvorum cert issue app --new-key");
+  await revokeLeaked(operator, /cluster\/clients\/app-\d+/.exec(issued)![0], "app");
+}
+
+async function revokeAdministrator(operator: Operator): Promise<void> {
+  await operator.runOnce("kvorum cert issue root --new-key");
+  await revokeLeaked(operator, "cluster/admin", "root");
+}
+
+/** An intruder copies a folder and uses its key, until the operator revokes it. */
+async function revokeLeaked(operator: Operator, folder: string, user: string): Promise<void> {
   const leaked = fs.mkdtempSync("leaked-");
-  fs.cpSync(/cluster\/clients\/app-\d+/.exec(issued)![0], leaked, { recursive: true });
-  const caller = new Caller(`${leaked}/app`);
+  fs.cpSync(folder, leaked, { recursive: true });
+  const caller = new Caller(`${leaked}/${user}`);
   // The revocation must also close these connections.
   for (const member of operator.cluster.members)
     for (const api of APIS) await eventually(() => api.get(caller, member, `${CONFIG}key-0`));
-  await operator.run(`kvorum cert revoke ${leaked}/app.crt`);
-  operator.clients.intruders.add({ name: `the revoked key ${leaked}`, caller });
+  await operator.run(`kvorum cert revoke ${leaked}/${user}.crt`);
+  operator.clients.intruders.add({ name: `the revoked key ${leaked}/${user}`, caller });
 }
 
 async function replaceMemberKeys(operator: Operator): Promise<void> {
@@ -210,6 +222,9 @@ async function restoreToTime(operator: Operator): Promise<void> {
   }
   await operator.run("etcdctl endpoint health");
   for (const member of cluster.members) member.remove("data/replaced-*");
+  const stored = await eventually(() => clients.etcd.getAll({ prefix: WRITES }));
+  const remaining = undone!.filter((write) => stored.some(({ key }) => key === write.key));
+  assert.deepEqual(remaining, [], `the restore to revision ${revision} has later writes`);
   await applyFiles(operator);
 }
 

@@ -53,6 +53,7 @@ async function drill(): Promise<void> {
     const crash = operator.isInterrupted && !job.controlsMembers && operator.crash(victim);
     await runAndCheck(name, Promise.all([crash, job.run(operator)]));
   }
+  await operator.run(`kvorum backup verify --from ${cluster.archive}`);
 }
 
 setInterval(() => {

@@ -55,6 +55,7 @@ export class Operator {
   async runOnce(line: string): Promise<string> {
     const startMs = performance.now();
     const { code, stdout, stderr } = await this.cluster.run(line);
+    if (code !== 0) console.log(`  failed: ${line}: ${stderr.trim().split("\n").at(-1)}`);
     assert.equal(code, 0, `${line}\n${stdout}${stderr}`);
     this.#commandMs = (3 * this.#commandMs + performance.now() - startMs) / 4;
     return stdout;
