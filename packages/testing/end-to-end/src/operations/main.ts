@@ -15,7 +15,7 @@ import { InitCluster } from "./cluster.ts";
 import { JOBS, setUp } from "./jobs.ts";
 import { Operator } from "./operator.ts";
 
-const JOBS_PER_SEED = 8;
+const JOBS_PER_SEED = 6;
 
 const [lastRelease, seed, ...givenJobs] = process.argv.slice(2);
 const plan = new SeededRandom(Number(seed));

@@ -37,7 +37,8 @@ const skip =
 const isSearch = IS_DRILL || process.env["KVORUM_SEEDS"] !== undefined;
 const jobs = (process.env["KVORUM_JOBS"] ?? (isSearch ? null : SHORT_FORM))?.split(",") ?? [];
 
-for (const seed of testSeeds(IS_DRILL ? "3" : "1")) {
+// In the short form, seed 2 interrupts the revocation, and restores to a time before it.
+for (const seed of testSeeds(IS_DRILL ? "3" : "2-2")) {
   test(`the guarantees hold through operators' jobs, seed ${seed}`, { skip }, async () => {
     const { root } = await buildRelease();
     const directory = TemporaryDirectory.create({ name: "operations" });
