@@ -392,3 +392,61 @@ test("the examples in docs/start/connect.md reach a cluster from kvorum init", {
     /\nOK\nhelloWrote prometheus.crt.*\nhello\nhello\nhello\n10.0.1.10:2379\n$/s,
   );
 });
+
+test("Patroni, Vault and Traefik run as docs/start/platform.md shows", {
+  skip: skip || skipWithout("patroni", "vault", "traefik", "setpriv"),
+}, () => {
+  const page = "docs/start/platform.md";
+  const [identities, routes, explain, ...others] = blocksOf(page);
+  const [patroni, traefik] = blocksOf(page, "yaml");
+  assert.deepEqual(others, []);
+  const vault = `${blocksOf(page, "hcl")[0]}api_addr = "http://127.0.0.1:8200"
+    disable_mlock = true
+    listener "tcp" { tls_disable = true }`;
+  const write = (path: string, text: string) =>
+    `sed -E "s,/etc/|/var/lib/,$PWD&,; s,/usr/lib/postgresql/15/bin,$postgres," > ${path} <<'END'\n${text}\nEND`;
+  const printed = runScript(`
+    trap '[ $? = 0 ] || tail -n 20 *.log >&2' EXIT
+    ip link set lo up
+    for host in 10 11 12 20; do ip addr add 10.0.1.$host/32 dev lo; done
+    retry() { until "$@"; do [ $SECONDS -lt 600 ] || exit 1; sleep 0.5; done; }
+    http() { curl -fs "$@"; }
+    kvorum init m0=10.0.1.10 m1=10.0.1.11 m2=10.0.1.12 > /dev/null
+    for name in m0 m1 m2; do
+      sed -E "s,(/etc|/var/lib)/etcd,$PWD/cluster/$name,; s/,https:..127.0.0.1:2379//; /^listen-metrics/d" \\
+        cluster/$name/etcd.conf.yml > $name.yml
+      etcd --config-file $name.yml 2> $name.log &
+    done
+    . cluster/admin/env
+    retry etcdctl endpoint health
+    ${identities}
+    for name in patroni vault traefik; do mkdir -p etc/$name; cp -r cluster/clients/$name etc/$name/etcd; done
+    postgres=$(ls -d /usr/lib/postgresql/*/bin | tail -n 1)
+    ${write("etc/patroni/patroni.yml", patroni!)}
+    ${write("etc/vault/vault.hcl", vault)}
+    ${write("etc/traefik/traefik.yml", `${traefik}global: { checkNewVersion: false }`)}
+    mkdir -p var/lib/postgresql; chmod 755 .; chown -R 65534 etc/patroni var/lib/postgresql
+    # PostgreSQL is killed with the namespace, and must leave nothing behind.
+    mount -t tmpfs tmpfs /dev/shm
+    [ ! -d /run/postgresql ] || mount -t tmpfs tmpfs /run/postgresql
+    HOME=$PWD/var/lib/postgresql LC_ALL=C unshare --ipc setpriv --reuid 65534 --regid 65534 --clear-groups \\
+      patroni etc/patroni/patroni.yml > patroni.log 2>&1 &
+    vault server -config etc/vault/vault.hcl > vault.log 2>&1 &
+    traefik --configFile etc/traefik/traefik.yml > traefik.log 2>&1 &
+    ${routes}
+    # Vault is reached only through Traefik's route.
+    api() { path=$1; shift; http -H 'Host: vault.example.com' -H "X-Vault-Token: \${token-}" http://127.0.0.1/v1/$path "$@"; }
+    retry api sys/seal-status > /dev/null
+    keys=$(api sys/init -X PUT -d '{"secret_shares": 1, "secret_threshold": 1}')
+    token=$(sed -E 's/.*"root_token":"([^"]+).*/\\1/' <<< "$keys")
+    api sys/unseal -X PUT -d "$(sed -E 's/.*"keys":.("[^"]+").*/{"key": \\1}/' <<< "$keys")" > /dev/null
+    retry api cubbyhole/db -X PUT -d '{"color": "blue"}'
+    api cubbyhole/db
+    api sys/leader
+    retry http -o /dev/null http://10.0.1.20:8008/primary
+    etcdctl get /service/main/leader
+    ${explain}
+    (. cluster/clients/traefik/env; etcdctl get --prefix /vault/ 2>&1 || true)`);
+  assert.match(printed, /"data":\{"color":"blue"\}.*"ha_enabled":true,"is_self":true/s);
+  assert.match(printed, /\/service\/main\/leader\ndb1\n.*permission denied/s);
+});
