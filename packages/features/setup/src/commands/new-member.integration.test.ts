@@ -29,7 +29,8 @@ test("kvorum member replace and add", { skip: NamespaceNetwork.skip() }, async (
   const run = (words: string[], stopsAt?: RegExp) => {
     const terminal = new ScriptedTerminal({});
     const write = terminal.writeError.bind(terminal);
-    terminal.writeError = (text) => (stopsAt?.test(String(text)) ? assert.fail("died") : write(text));
+    terminal.writeError = (text) =>
+      stopsAt?.test(String(text)) ? assert.fail("died") : write(text);
     return space.run(command(...words), terminal);
   };
   const succeeds = async (...words: string[]) => {
@@ -68,22 +69,25 @@ test("kvorum member replace and add", { skip: NamespaceNetwork.skip() }, async (
     assert.deepEqual(await keyStates(), ["m2 valid", "m2 valid"]);
   });
 
-  await t.test("finishes after an interruption at each step, and spares the successor", async () => {
-    for (const step of [/^Remove/, /^Revoke/, /^Create/, /^Write/]) {
-      await assert.rejects(run(["replace", "m2", "--apply"], step), /died/);
-    }
-    await succeeds("replace", "m2", "--apply");
-    const key = space.read("m2/peer.key");
-    assert.match(await succeeds("replace", "m2", "--apply"), /m2 is ready/);
-    assert.equal(space.read("m2/peer.key"), key);
-    rmSync(hosts.home(2), { recursive: true });
-    members[2] = await hosts.start(2);
-    await hasJoined(3);
-    await fails(["replace", "m2"], /m2 responds/);
-    assert.deepEqual(await keyStates(), ["m2 revoked", "m2 revoked", "m2 valid", "m2 valid"]);
-    const { perm } = await etcd.client.unary(auth.roleGet, { role: "kvorum-revocations" });
-    assert.equal(perm.length, 2);
-  });
+  await t.test(
+    "finishes after an interruption at each step, and spares the successor",
+    async () => {
+      for (const step of [/^Remove/, /^Revoke/, /^Create/, /^Write/]) {
+        await assert.rejects(run(["replace", "m2", "--apply"], step), /died/);
+      }
+      await succeeds("replace", "m2", "--apply");
+      const key = space.read("m2/peer.key");
+      assert.match(await succeeds("replace", "m2", "--apply"), /m2 is ready/);
+      assert.equal(space.read("m2/peer.key"), key);
+      rmSync(hosts.home(2), { recursive: true });
+      members[2] = await hosts.start(2);
+      await hasJoined(3);
+      await fails(["replace", "m2"], /m2 responds/);
+      assert.deepEqual(await keyStates(), ["m2 revoked", "m2 revoked", "m2 valid", "m2 valid"]);
+      const { perm } = await etcd.client.unary(auth.roleGet, { role: "kvorum-revocations" });
+      assert.equal(perm.length, 2);
+    },
+  );
 
   await t.test("adds a member", async () => {
     await succeeds("add", hosts.argument(3), "--apply");

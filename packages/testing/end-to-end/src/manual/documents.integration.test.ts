@@ -160,7 +160,10 @@ test("the example of a cluster in Git plans and applies its folder", { skip }, (
   const before = `ip link set lo up; cp -r ${join(repositoryRoot, "examples/cluster-in-git")}/. .`;
   const after = "etcdctl get settings/shop/prod/checkout/timeoutMs --print-value-only";
   const printed = runPage({ page: "examples/cluster-in-git/README.md", before, after });
-  assert.match(printed, /violates.*tls.*the folder is invalid\n.*^update schema.*^\{ "host": "db2.*\n5000\n$/ms);
+  assert.match(
+    printed,
+    /violates.*tls.*the folder is invalid\n.*^update schema.*^\{ "host": "db2.*\n5000\n$/ms,
+  );
 });
 
 test("the README, the installation page and the tutorial work in order in one shell", {

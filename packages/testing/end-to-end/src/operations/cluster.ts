@@ -81,7 +81,9 @@ export class Member {
   /** Edits a new configuration file, to use the small disk and to join without long delays. */
   install(): void {
     const config = fs.readFileSync(this.config, "utf8");
-    const delays = /^join-replace:/m.test(config) ? "join-replace-after: 2s\njoin-promote-after: 1s\n" : "";
+    const delays = /^join-replace:/m.test(config)
+      ? "join-replace-after: 2s\njoin-promote-after: 1s\n"
+      : "";
     const dataDirectory = `data-dir: ${JSON.stringify(this.dataDirectory)}`;
     fs.writeFileSync(this.config, config.replace(/^data-dir: .*/m, dataDirectory) + delays);
   }
