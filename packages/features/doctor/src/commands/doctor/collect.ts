@@ -17,9 +17,7 @@ const HASH_TIMEOUT_MS = 10 * 60_000;
 
 export type ClusterEvidence = Omit<Evidence, "tolerance" | "memoryLimitBytes" | "dataDirectory">;
 
-export async function collect(
-  session: Session,
-): Promise<{
+export async function collect(session: Session): Promise<{
   evidence: ClusterEvidence;
   metrics: Record<string, string | null>;
   denials: DeniedRange[];

@@ -10,7 +10,8 @@ import { describeMembers, findMembers } from "../doctor/members.ts";
 const VERDICTS = {
   ok: "The cluster is healthy.",
   degraded: "The cluster is degraded. For the causes and fixes, run kvorum doctor.",
-  unknown: "Not every member could be examined, so the cluster may be degraded. See also kvorum doctor.",
+  unknown:
+    "Not every member could be examined, so the cluster may be degraded. See also kvorum doctor.",
 };
 
 export const run = defineRun(async (session) => {

@@ -135,7 +135,9 @@ function ConflictDialog({ edit, theirs }: { edit: Edit; theirs: FullEntry | null
   const { base, value: mine } = edit;
   const close = useClose();
   const { data: result, error } = useResource(
-    async () => theirs && (await import("../value/merge.ts")).merge(base.key, bareValue(base), mine, bareValue(theirs)),
+    async () =>
+      theirs &&
+      (await import("../value/merge.ts")).merge(base.key, bareValue(base), mine, bareValue(theirs)),
     [theirs?.revision],
   );
   const merged = result && "text" in result ? result.text : null;

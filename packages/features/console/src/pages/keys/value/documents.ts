@@ -37,25 +37,34 @@ function unlessInvalid(parse: () => Tree | null): Tree | null {
   try {
     return parse();
   } catch (error) {
-    if (error instanceof DuplicateField || error instanceof RangeError || error instanceof ReferenceError) return null;
+    if (
+      error instanceof DuplicateField ||
+      error instanceof RangeError ||
+      error instanceof ReferenceError
+    )
+      return null;
     throw error;
   }
 }
 
-const sourceOf = (text: string, { offset, length }: Node): string => text.slice(offset, offset + length);
+const sourceOf = (text: string, { offset, length }: Node): string =>
+  text.slice(offset, offset + length);
 
 function jsonTree(text: string, node: Node): Tree {
   const children = node.children ?? [];
   if (node.type === "array") return listOf(children.map((item) => jsonTree(text, item)));
   if (node.type === "object")
-    return fieldsOf(children.map(({ children: pair }) => [pair![0]!.value, jsonTree(text, pair![1]!)]));
+    return fieldsOf(
+      children.map(({ children: pair }) => [pair![0]!.value, jsonTree(text, pair![1]!)]),
+    );
   // 1.0 equals 1, but numbers that a float cannot distinguish are compared by their digits.
   const source = sourceOf(text, node);
   return node.type === "number" && source.length > 15 ? source : JSON.stringify(node.value);
 }
 
 export const json: Syntax = {
-  parse: (text) => (jsonError(text) === null ? unlessInvalid(() => jsonTree(text, parseTree(text)!)) : null),
+  parse: (text) =>
+    jsonError(text) === null ? unlessInvalid(() => jsonTree(text, parseTree(text)!)) : null,
   copyFields(source, target, paths) {
     const root = parseTree(source)!;
     // The library would serialize a number as a float, so it inserts a placeholder for the source text.
@@ -64,22 +73,34 @@ export const json: Syntax = {
     const formattingOptions = { insertSpaces: indent?.[0] === " ", tabSize: indent?.length ?? 0 };
     return paths.reduce((text, path) => {
       const node = findNodeAtLocation(root, [...path]);
-      const edits = modify(text, [...path], node && placeholder, indent === undefined ? {} : { formattingOptions });
+      const edits = modify(
+        text,
+        [...path],
+        node && placeholder,
+        indent === undefined ? {} : { formattingOptions },
+      );
       const value = () => sourceOf(source, node!);
       return applyEdits(
         text,
-        edits.map((edit) => ({ ...edit, content: node ? edit.content.replace(JSON.stringify(placeholder), value) : edit.content })),
+        edits.map((edit) => ({
+          ...edit,
+          content: node ? edit.content.replace(JSON.stringify(placeholder), value) : edit.content,
+        })),
       );
     }, target);
   },
 };
 
-const yamlDocuments = (text: string): Document.Parsed[] => parseAllDocuments(text, { intAsBigInt: true, stringKeys: true });
+const yamlDocuments = (text: string): Document.Parsed[] =>
+  parseAllDocuments(text, { intAsBigInt: true, stringKeys: true });
 
 function yamlTree(value: unknown): Tree {
-  if (value instanceof Map) return fieldsOf([...value].map(([name, one]) => [String(name), yamlTree(one)]));
+  if (value instanceof Map)
+    return fieldsOf([...value].map(([name, one]) => [String(name), yamlTree(one)]));
   if (Array.isArray(value) || value instanceof Set) return listOf([...value].map(yamlTree));
-  return typeof value === "number" || typeof value === "bigint" ? String(value) : JSON.stringify(value);
+  return typeof value === "number" || typeof value === "bigint"
+    ? String(value)
+    : JSON.stringify(value);
 }
 
 /** A stream of documents is an object whose fields are their numbers. */
@@ -88,7 +109,11 @@ export const yaml: Syntax = {
     const documents = yamlDocuments(text);
     if (documents.some(({ errors }) => errors.length > 0)) return null;
     if (!documents.some(({ contents }) => isCollection(contents))) return null;
-    return unlessInvalid(() => fieldsOf(documents.map((one, at) => [String(at + 1), yamlTree(one.toJS({ mapAsMap: true }))])));
+    return unlessInvalid(() =>
+      fieldsOf(
+        documents.map((one, at) => [String(at + 1), yamlTree(one.toJS({ mapAsMap: true }))]),
+      ),
+    );
   },
   copyFields(source, target, paths) {
     const [from, to] = [yamlDocuments(source), yamlDocuments(target)];

@@ -13,36 +13,60 @@ function merged(base: string, mine: string, theirs: string, key = "k"): string {
 test("an edit stays in its object after the other side has sorted the keys", () => {
   const base = '{"staging":{"replicas":1,"debug":false},"prod":{"replicas":3,"debug":false}}';
   assert.equal(
-    merged(base, base.replace("false", "true"), '{"prod":{"debug":false,"replicas":5},"staging":{"debug":false,"replicas":1}}'),
+    merged(
+      base,
+      base.replace("false", "true"),
+      '{"prod":{"debug":false,"replicas":5},"staging":{"debug":false,"replicas":1}}',
+    ),
     '{"prod":{"debug":false,"replicas":5},"staging":{"debug":true,"replicas":1}}',
   );
 });
 
 test("overlapping changes are named, and a list is one value", () => {
   const list = (...items: string[]) => JSON.stringify({ up: { hosts: items } }, null, 2);
-  assert.equal(merged(list("a", "b"), list("a", "B"), list("b", "c")), "no merge: both edits change up.hosts");
-  assert.equal(merged('{"a":{"x":1},"b":2}', '{"b":3}', '{"a":{"x":5}}'), "no merge: both edits change a, b");
+  assert.equal(
+    merged(list("a", "b"), list("a", "B"), list("b", "c")),
+    "no merge: both edits change up.hosts",
+  );
+  assert.equal(
+    merged('{"a":{"x":1},"b":2}', '{"b":3}', '{"a":{"x":5}}'),
+    "no merge: both edits change a, b",
+  );
   assert.equal(merged("[1]", "[2]", "[3]"), "no merge: both edits change the whole value");
   assert.equal(merged('{"a":1}', '{"a":2}', '{"a":2.0,"b":1}'), '{"a":2.0,"b":1}');
   assert.match(merged('{"a":1}', '{"a":2,}', '{"a":1,"b":1}'), /your edit is not valid JSON/);
-  assert.match(merged('{"a":1}', '{"a":2}', '{"b":1,"b":2}'), /the stored value .* duplicate field/);
+  assert.match(
+    merged('{"a":1}', '{"a":2}', '{"b":1,"b":2}'),
+    /the stored value .* duplicate field/,
+  );
 });
 
 test("a merge keeps the stored spacing, digits and comments", () => {
   const id = "12345678901234567890";
   assert.equal(
-    merged(`{"a":1,"id":${id}0}`, `{\n  "a": 1.50,\n  "id": ${id}1\n}`, `{ "id": ${id}0, "a": 1, "e": { } }\n`),
+    merged(
+      `{"a":1,"id":${id}0}`,
+      `{\n  "a": 1.50,\n  "id": ${id}1\n}`,
+      `{ "id": ${id}0, "a": 1, "e": { } }\n`,
+    ),
     `{ "id": ${id}1, "a": 1.50, "e": { } }\n`,
   );
   assert.equal(
     merged("a: 1\nb:\n  c: 2\n", `a: ${id}\nb:\n  c: 2\n`, "# note\nb:\n    c: 0x10 # hex\na: 1\n"),
     `# note\nb:\n    c: 0x10 # hex\na: ${id}\n`,
   );
-  assert.equal(merged("a: 1\nb: 2\nc: 3\n", "a: 1 # mine\nb: 2\nc: 3\n", "a: 1\nb: 2\nc: 4\n"), "a: 1 # mine\nb: 2\nc: 4\n");
+  assert.equal(
+    merged("a: 1\nb: 2\nc: 3\n", "a: 1 # mine\nb: 2\nc: 3\n", "a: 1\nb: 2\nc: 4\n"),
+    "a: 1 # mine\nb: 2\nc: 4\n",
+  );
 });
 
 test("YAML is not merged if an alias would carry the edit to another field", () => {
-  const result = merged("a: {x: 1}\nb: {x: 1}\n", "a: {x: 2}\nb: {x: 1}\n", "a: &s {x: 1}\nb: *s\n");
+  const result = merged(
+    "a: {x: 1}\nb: {x: 1}\n",
+    "a: {x: 2}\nb: {x: 1}\n",
+    "a: &s {x: 1}\nb: *s\n",
+  );
   assert.match(result, /^no merge: .*other fields/);
 });
 
@@ -64,7 +88,9 @@ function randomObject(random: SeededRandom, depth: number): Field {
     return [name, (sides) => (editor && sides.includes(editor) ? after : before)];
   });
   return (sides, shuffle) => {
-    const ordered = fields.map((field) => ({ field, rank: shuffle ? random.below(100) : 0 })).sort((a, b) => a.rank - b.rank);
+    const ordered = fields
+      .map((field) => ({ field, rank: shuffle ? random.below(100) : 0 }))
+      .sort((a, b) => a.rank - b.rank);
     const entries = ordered.map(({ field: [name, value] }) => [name, value(sides, shuffle)]);
     return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
   };
@@ -78,10 +104,18 @@ test("a merge of reordered and reformatted documents has exactly both sides' cha
     const textOf = (...sides: Side[]) => {
       const value = document(sides, true);
       if (!isYaml) return JSON.stringify(value, null, ["", "  ", "\t"][random.below(3)]);
-      return stringify(value, { indent: 2 + random.below(3), indentSeq: random.chance(1, 2), aliasDuplicateObjects: false });
+      return stringify(value, {
+        indent: 2 + random.below(3),
+        indentSeq: random.chance(1, 2),
+        aliasDuplicateObjects: false,
+      });
     };
     const text = merged(textOf(), textOf("mine"), textOf("theirs"), isYaml ? "k.yaml" : "k");
     assert.doesNotMatch(text, /^no merge/, `seed ${seed}`);
-    assert.deepEqual(isYaml ? parse(text) : JSON.parse(text), document(["mine", "theirs"], false), `seed ${seed}`);
+    assert.deepEqual(
+      isYaml ? parse(text) : JSON.parse(text),
+      document(["mine", "theirs"], false),
+      `seed ${seed}`,
+    );
   }
 });

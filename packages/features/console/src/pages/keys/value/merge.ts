@@ -21,7 +21,9 @@ export function merge(key: string, base: string, mine: string, theirs: string): 
   const byLines = mergeText(base, mine, theirs);
   if (original === null) {
     if (format === "json") return { reason: "the value has a duplicate field" };
-    return byLines === null ? { reason: "both edits change the same or adjacent lines" } : { text: byLines };
+    return byLines === null
+      ? { reason: "both edits change the same or adjacent lines" }
+      : { text: byLines };
   }
   const [myTree, theirTree] = [syntax.parse(mine), syntax.parse(theirs)];
   if (myTree === null || theirTree === null) {
@@ -29,13 +31,19 @@ export function merge(key: string, base: string, mine: string, theirs: string): 
     return { reason: `${owner} is not valid ${format.toUpperCase()}, or has a duplicate field` };
   }
   const changes: Changes = { mine: [], conflicts: [] };
-  const expected = canonical(mergeTrees([], { base: original, mine: myTree, theirs: theirTree }, changes));
-  if (changes.conflicts.length > 0) return { reason: `both edits change ${namesOf(changes.conflicts, syntax)}` };
-  const isRight = (text: string | null): text is string => text !== null && canonical(syntax.parse(text) ?? undefined) === expected;
+  const expected = canonical(
+    mergeTrees([], { base: original, mine: myTree, theirs: theirTree }, changes),
+  );
+  if (changes.conflicts.length > 0)
+    return { reason: `both edits change ${namesOf(changes.conflicts, syntax)}` };
+  const isRight = (text: string | null): text is string =>
+    text !== null && canonical(syntax.parse(text) ?? undefined) === expected;
   // The merge by lines also keeps the comments and the layout that the user has changed.
   if (isRight(byLines)) return { text: byLines };
   const text = copied(syntax, mine, theirs, changes.mine);
-  return isRight(text) ? { text } : { reason: "your edit cannot be applied without changing other fields" };
+  return isRight(text)
+    ? { text }
+    : { reason: "your edit cannot be applied without changing other fields" };
 }
 
 interface Changes {
@@ -65,7 +73,12 @@ function mergeTrees(
 }
 
 /** Returns null if the library cannot make the change, as for a field behind a YAML alias. */
-function copied(syntax: Syntax, source: string, target: string, paths: readonly Path[]): string | null {
+function copied(
+  syntax: Syntax,
+  source: string,
+  target: string,
+  paths: readonly Path[],
+): string | null {
   if (paths.length * target.length > MAX_COPIED_CHARACTERS) return null;
   try {
     return syntax.copyFields(source, target, paths);
@@ -75,7 +88,9 @@ function copied(syntax: Syntax, source: string, target: string, paths: readonly 
 }
 
 function namesOf(paths: readonly Path[], syntax: Syntax): string {
-  const names = paths.map((path) => path.slice(syntax === yaml ? 1 : 0).join(".") || "the whole value");
+  const names = paths.map(
+    (path) => path.slice(syntax === yaml ? 1 : 0).join(".") || "the whole value",
+  );
   const unnamed = names.length - MAX_NAMED_FIELDS;
   return names.slice(0, MAX_NAMED_FIELDS).join(", ") + (unnamed > 0 ? ` and ${unnamed} more` : "");
 }
