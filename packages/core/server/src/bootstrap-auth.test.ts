@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { errorTable } from "@kvorum/proto";
+import { isTransient } from "./bootstrap-auth.ts";
 import { MemoryServer } from "./testing/memory-server.ts";
 
 function flagsWith(t: TestContext, content: string | Buffer): { flags: string[] } {
@@ -59,4 +61,11 @@ test("a password with surrounding whitespace is rejected until root exists", asy
   await server.start(flagsWith(t, "secret \r\n"));
   assert.equal((await signIn(server, "secret")).status, 200);
   assert.match(server.warnings.join(), /starts or ends with a space/);
+});
+
+test("a step that times out on a slow host is retried, unless the member is stopping", () => {
+  const retries = (code: keyof typeof errorTable) =>
+    isTransient({ status: errorTable[code].status, message: errorTable[code].text });
+  const codes = ["ContextDeadlineExceeded", "Timeout", "Stopped", "PermissionDenied"] as const;
+  assert.deepEqual(codes.map(retries), [true, true, false, false]);
 });

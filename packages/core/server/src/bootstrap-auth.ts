@@ -115,6 +115,10 @@ export async function enableAuthAtBootstrap(
   logger.info("enabled authentication for --root-password-file");
 }
 
-function isTransient({ status, message }: LocalCallError): boolean {
+export function isTransient({
+  status,
+  message,
+}: Pick<LocalCallError, "status" | "message">): boolean {
+  if (status === GrpcStatus.DeadlineExceeded) return true;
   return status === GrpcStatus.Unavailable && message !== errorTable.Stopped.text;
 }
