@@ -10,6 +10,7 @@ import {
   unreachedMember,
   type Values,
 } from "./evidence/evidence.ts";
+import { summarize } from "./summary.ts";
 
 const NOW_SECONDS = 1_800_000_000;
 const GIB = 2 ** 30;
@@ -419,4 +420,32 @@ test("without a quorum, a member that times out may be waiting, and none can be 
   assert.deepEqual(explain("request timed out", { hasLeader: 0 }), [true, false]);
   assert.deepEqual(explain("request timed out", { hasLeader: 1 }), [false, true]);
   assert.deepEqual(explain("connection refused", null), [false, false]);
+});
+
+test("the advice to replace a member names kvorum member replace", () => {
+  const members = [
+    { ...unreachedMember("m1", "a:1"), expectedId: "1", error: "connection refused" },
+    { ...unreachedMember("m2", "b:1"), before: { hasLeader: 1 }, after: { hasLeader: 1 } },
+  ];
+  const { findings } = diagnosis({ cluster: { members } });
+  const advised = findings.filter(({ advice }) => advice.includes("kvorum member replace NAME"));
+  assert.deepEqual(
+    advised.map(({ summary }) => summary),
+    ["m1 does not respond"],
+  );
+});
+
+test("a denied login makes the status unknown, and hides no member that is down", () => {
+  const member = (error: string | null) => ({
+    ...unreachedMember("m1", "a:1"),
+    after: { hasLeader: 1 },
+    healthFailure: null,
+    error,
+  });
+  const statusOf = (...members: MemberEvidence[]) =>
+    summarize({ nowMs: 0, members, memberList: null, alarms: [], certificates: [] }).status;
+  const denying = member("etcdserver: user name is empty");
+  assert.equal(statusOf(member(null)), "ok");
+  assert.equal(statusOf(denying), "unknown");
+  assert.equal(statusOf(denying, unreachedMember("m2", "b:1")), "degraded");
 });

@@ -2,7 +2,7 @@
 
 import { diagnose, STATUS_RULES } from "./diagnose.ts";
 import type { CertificateEvidence, Evidence, MemberEvidence } from "./evidence/evidence.ts";
-import { availability } from "./rules/availability.ts";
+import { availability, LOGIN_DENIED } from "./rules/availability.ts";
 import { reached } from "./rules/rule.ts";
 import { nameOf } from "./rules/text.ts";
 
@@ -56,11 +56,15 @@ export function summarize(
   const { findings } = diagnose(evidence, STATUS_RULES);
   const members = evidence.members.map((member) => memberSummary(evidence, member));
   const isProxy = evidence.members.some((member) => member.isProxy === true);
+  const denied = findings.find(({ summary }) => summary.startsWith(LOGIN_DENIED));
   const isDegraded =
     evidence.members.some(({ healthFailure }) => typeof healthFailure === "string") ||
     evidence.memberList?.some(({ name }) => name === "") === true ||
-    findings.some(({ severity, check }) => severity === "critical" || check === availability.id);
-  const isComplete = !isProxy && members.every(({ health }) => health === HEALTHY);
+    findings.some(
+      (one) => one !== denied && (one.severity === "critical" || one.check === availability.id),
+    );
+  const isComplete =
+    !isProxy && denied === undefined && members.every(({ health }) => health === HEALTHY);
   return {
     status: isDegraded ? "degraded" : isComplete ? "ok" : "unknown",
     members,

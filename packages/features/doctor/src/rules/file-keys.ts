@@ -13,6 +13,10 @@ export function withFileKeys(finding: Finding): Finding {
   const keys = [...new Set([...(finding.advice.match(ADVISED_FLAGS) ?? []), ...inCommands])];
   if (keys.length === 0) return finding;
   const which = `${keys.length === 1 ? "key" : "keys"} ${keys.join(", ")}`;
-  const advice = `${finding.advice} A member with a configuration file ignores flags; set the ${which} in that file.`;
+  // Unlike --join-replace, that command also revokes the old keys, and creates the user that joins.
+  const alternative = keys.includes("join-replace")
+    ? " In a cluster from kvorum init, run kvorum member replace NAME instead."
+    : "";
+  const advice = `${finding.advice} A member with a configuration file ignores flags; set the ${which} in that file.${alternative}`;
   return { ...finding, advice };
 }
