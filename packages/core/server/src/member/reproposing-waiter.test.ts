@@ -27,7 +27,7 @@ function prepare({
     auth: {
       isEnabled: true,
       revision: 2,
-      passwordRevision: () => 1,
+      tokenRevision: () => 1,
       tokens: { use },
     } as unknown as Auth,
     tokens: isJwt ? ({ callerOf: () => OUTDATED } as unknown as TokenAuthority) : null,
