@@ -32,7 +32,7 @@ test("explain agrees with the member, and doctor names the denial until it is fi
     /^0 .*role \w+, readwrite, prefix "alice\/"/s,
   );
   assert.match(await explain("root", "any"), /^0 .*the role root/);
-  assert.match(await explain("nobody", "k"), /^1 .*does not exist/s);
+  assert.match(await explain("nobody", "k"), /^1 .*does not exist.*user add nobody\n/s);
   const denied = await explain("alice", "alice", "--prefix");
   assert.match(denied, /^1 .*Nearest permission: role \w+, readwrite, prefix "alice\/"/s);
   const [, role] = /etcdctl role grant-permission --prefix (\w+) read alice\n/.exec(denied)!;

@@ -1,6 +1,6 @@
 /** `kvorum access explain` */
 
-import { quoteText } from "@kvorum/base";
+import { quoteText, shellWord } from "@kvorum/base";
 import { badArguments, ExitCode } from "@kvorum/command-kit";
 import { defineRun, type Session } from "@kvorum/feature-kit/command";
 import { auth, type Client, ClientError } from "@kvorum/transport";
@@ -38,10 +38,12 @@ export const run = defineRun(async (session) => {
     ]);
     return ExitCode.Success;
   }
-  const { nearest, commands } = result;
+  const { nearest } = result;
+  const addUser = `etcdctl user add ${user.startsWith("-") ? "-- " : ""}${shellWord(user)}`;
+  const commands = [...(roles === null ? [addUser] : []), ...result.commands];
   const reason =
     roles === null
-      ? "The user does not exist. Add it with etcdctl user add."
+      ? "The user does not exist. For a certificate, add it with --no-password."
       : "The user has no permission.";
   session.print(
     { permitted: false, userExists: roles !== null, nearest: nearest && jsonOf(nearest), commands },

@@ -16,10 +16,11 @@ const VERDICTS = {
 
 export const run = defineRun(async (session) => {
   const found = await findMembers(session, true);
-  // The first readings were taken at different times, which would show as lag.
+  // The given endpoints were read before the members that they led to, which would show as lag.
+  const isSimultaneous = found.targets.length === found.given.length;
   const readings = await Promise.all(
     found.targets.map(async ({ probe, reading }) =>
-      reading.error === null ? await probe.read() : reading,
+      reading.error === null && !isSimultaneous ? await probe.read() : reading,
     ),
   );
   const cluster = await describeMembers(
