@@ -1,4 +1,4 @@
-export const DENIALS_CALL = "/kvorum.Doctor/Denials";
+export const DENIALS_CALL = "/kvorum.Diagnosis/Denials";
 
 /** A range that a user has recently been denied. `key` and `rangeEnd` are as in a request, in base64. */
 export interface RecentDenial {

@@ -61,7 +61,7 @@ const ROUTES: Readonly<Record<Rule, readonly string[]>> = {
     ...grpc("Watch", "Watch"),
     ...grpc("Lock", "Lock Unlock"),
     ...grpc("Election", "Campaign Proclaim Leader Resign Observe"),
-    ...grpc("Diagnosis", "Usage Settings"),
+    ...grpc("Diagnosis", "Usage Settings Denials"),
     ...grpc("Limits", "Callers"),
     ...grpc("Access", "CertificateUsers"),
     ...grpc("Enforcement", "schemas"),
