@@ -47,10 +47,14 @@ export class MemberProbe {
   commandLine: readonly string[] | null = null;
   readonly #anonymous: Etcd | null;
   readonly #http: HttpClient;
+  readonly #isQuick: boolean;
   readonly #session: Session;
 
-  /** @throws EndpointError */
-  static async open(session: Session, endpoint: string): Promise<MemberProbe> {
+  /**
+   * @param isQuick - saves TLS handshakes: the probe reuses its HTTP connection, and reads no settings.
+   * @throws EndpointError
+   */
+  static async open(session: Session, endpoint: string, isQuick = false): Promise<MemberProbe> {
     const connection = await session.connection();
     const endpoints = [endpoint];
     const etcd = await session.lazyEtcd({ endpoints });
@@ -58,7 +62,7 @@ export class MemberProbe {
       connection.credentials === null
         ? null
         : await session.lazyEtcd({ endpoints, credentials: null });
-    return new MemberProbe({ session, connection, endpoint, etcd, anonymous });
+    return new MemberProbe({ session, connection, endpoint, etcd, anonymous, isQuick });
   }
 
   private constructor(parts: {
@@ -67,6 +71,7 @@ export class MemberProbe {
     endpoint: string;
     etcd: Etcd;
     anonymous: Etcd | null;
+    isQuick: boolean;
   }) {
     const { session, connection, endpoint } = parts;
     const parsed = parseEndpoint(endpoint);
@@ -75,7 +80,9 @@ export class MemberProbe {
     this.url = endpointUrl(parsed, this.isTls);
     this.etcd = parts.etcd;
     this.#anonymous = parts.anonymous;
-    this.#http = new HttpClient({ tls: withSystemCas(connection.tls, session.terminal.env) });
+    const tls = withSystemCas(connection.tls, session.terminal.env);
+    this.#http = new HttpClient({ tls, ...(parts.isQuick && { pool: {} }) });
+    this.#isQuick = parts.isQuick;
     this.#session = session;
   }
 
@@ -176,6 +183,7 @@ export class MemberProbe {
   }
 
   async #settings(): Promise<Values> {
+    if (this.#isQuick) return {};
     const { text } = await this.#get("/debug/vars");
     try {
       const { cmdline } = JSON.parse(text ?? "{}");

@@ -32,10 +32,14 @@ export interface FoundMembers {
 }
 
 /** Reads each endpoint once. */
-export async function findMembers(session: Session, followsUrls: boolean): Promise<FoundMembers> {
+export async function findMembers(
+  session: Session,
+  followsUrls: boolean,
+  { isQuick = false } = {},
+): Promise<FoundMembers> {
   const { endpoints } = await session.connection();
   const open = async (endpoint: string): Promise<Target> => {
-    const probe = await MemberProbe.open(session, endpoint).catch((error: unknown) => {
+    const probe = await MemberProbe.open(session, endpoint, isQuick).catch((error: unknown) => {
       throw error instanceof EndpointError ? badArguments(error.message) : error;
     });
     return { probe, reading: await probe.read() };

@@ -15,7 +15,7 @@ const VERDICTS = {
 };
 
 export const run = defineRun(async (session) => {
-  const found = await findMembers(session, true);
+  const found = await findMembers(session, true, { isQuick: true });
   // The given endpoints were read before the members that they led to, which would show as lag.
   const isSimultaneous = found.targets.length === found.given.length;
   const readings = await Promise.all(
