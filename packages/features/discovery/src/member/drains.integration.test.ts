@@ -23,7 +23,7 @@ async function setUp(t: TestContext) {
       const registry = new ServiceRegistry(client);
       const checks = [{ type: "ttl", ttlSeconds: 600, initialState: "passing" }] as const;
       const register = () =>
-        registry.register("web", { address }, { id: "1", checks, ttlSeconds: 2 });
+        registry.register("web", { address }, { id: "1", checks, ttlSeconds: 9 });
       return { client, register, registration: await register() };
     },
     isListed: async () => (await etcd.get(LISTING)) !== null,
