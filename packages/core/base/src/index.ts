@@ -7,6 +7,7 @@ export {
   FeatureAssertionError,
 } from "./assert.ts";
 export { backoff } from "./backoff.ts";
+export { BoundedMap } from "./bounded-map.ts";
 export { BufferedCrc32c } from "./buffered-crc32c.ts";
 export { bytesToText, byteToText, sequenceLength, textToBytes } from "./byte-text.ts";
 export {

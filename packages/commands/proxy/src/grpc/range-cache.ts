@@ -3,7 +3,7 @@
  * as a write to one of its keys passes through this proxy.
  */
 
-import { type Clock, OPEN_END, RangeIndex } from "@kvorum/base";
+import { BoundedMap, type Clock, OPEN_END, RangeIndex } from "@kvorum/base";
 import { CACHED_RESPONSE_MS, MAX_CACHED_RANGES, MAX_CACHED_RESPONSE_BYTES } from "../limits.ts";
 import { intervalOf, type KeyRange } from "./key-range.ts";
 
@@ -21,8 +21,11 @@ export class RangeCache {
   hitsCount = 0;
   missesCount = 0;
   readonly #clock: Clock;
-  /** The reads with a cached response, in LRU order. */
-  readonly #cached = new Map<string, Read>();
+  /** The reads with a cached response. */
+  readonly #cached = new BoundedMap<string, Read>({
+    maxCount: MAX_CACHED_RANGES,
+    onEvict: (read) => this.#drop(read),
+  });
   readonly #byRange = new RangeIndex<Set<Read>>();
 
   constructor(clock: Clock) {
@@ -37,8 +40,6 @@ export class RangeCache {
   get(id: string): Uint8Array | null {
     const read = this.#cached.get(id);
     if (read !== undefined && read.untilMs > this.#clock.monotonicMs()) {
-      this.#cached.delete(id);
-      this.#cached.set(id, read);
       this.hitsCount++;
       return read.bytes;
     }
@@ -73,7 +74,6 @@ export class RangeCache {
     read.bytes = bytes;
     read.untilMs = this.#clock.monotonicMs() + CACHED_RESPONSE_MS;
     this.#cached.set(read.id, read);
-    if (this.#cached.size > MAX_CACHED_RANGES) this.#drop(this.#cached.values().next().value!);
   }
 
   /**

@@ -1,5 +1,6 @@
 /** Recognizes renewed tokens even if the cluster does not mark them, as Go etcd does not. */
 
+import { BoundedMap } from "@kvorum/base";
 import type { CallContext } from "@kvorum/http2";
 import { isRenewedToken, isRepeatedLogin, etcdserverpb as pb } from "@kvorum/proto";
 
@@ -7,13 +8,12 @@ import { isRenewedToken, isRepeatedLogin, etcdserverpb as pb } from "@kvorum/pro
 const MAX_TOKENS = 4096;
 
 export class RenewedTokens {
-  readonly #tokens = new Set<string>();
+  readonly #tokens = new BoundedMap<string, true>({ maxCount: MAX_TOKENS });
 
   /** Call before the response is sent. */
   recordLogin(call: CallContext, response: Uint8Array): void {
     if (!call.isOpen || !isRepeatedLogin(call)) return;
-    this.#tokens.add(pb.decodeAuthenticateResponse(response).token);
-    if (this.#tokens.size > MAX_TOKENS) this.#tokens.delete(this.#tokens.values().next().value!);
+    this.#tokens.set(pb.decodeAuthenticateResponse(response).token, true);
   }
 
   has(token: string): boolean {

@@ -5,13 +5,14 @@
  */
 
 import { createHash } from "node:crypto";
+import { BoundedMap } from "@kvorum/base";
 import type { Certificate } from "./certificate.ts";
 
-/** About 0.4 MB. Beyond it, the least recently used signature is evicted. */
+/** About 0.7 MB. Beyond it, the least recently used signature is evicted. */
 export const MAX_VERIFIED_SIGNATURES = 4096;
 
 export class VerifiedSignatures {
-  readonly #digests = new Set<string>();
+  readonly #digests = new BoundedMap<string, true>({ maxCount: MAX_VERIFIED_SIGNATURES });
 
   has(certificate: Certificate, issuer: Certificate): boolean {
     return this.#digests.has(digestOf(certificate, issuer));
@@ -20,12 +21,7 @@ export class VerifiedSignatures {
   /** @param path - an accepted path from a leaf to a trust anchor. */
   addPath(path: readonly Certificate[]): void {
     for (let index = 1; index < path.length; index++) {
-      const digest = digestOf(path[index - 1]!, path[index]!);
-      this.#digests.delete(digest);
-      this.#digests.add(digest);
-      if (this.#digests.size > MAX_VERIFIED_SIGNATURES) {
-        this.#digests.delete(this.#digests.values().next().value!);
-      }
+      this.#digests.set(digestOf(path[index - 1]!, path[index]!), true);
     }
   }
 }

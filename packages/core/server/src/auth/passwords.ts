@@ -13,6 +13,7 @@
 import { createHmac, randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
 import {
+  BoundedMap,
   CallerQueue,
   type EventLoop,
   MEMBER_REQUESTER,
@@ -103,10 +104,10 @@ export class Passwords {
   readonly #waiting: CallerQueue<Job>;
   #waitingBytes = 0;
   #running = 0;
-  /** A keyed hash of each (bcrypt hash, password) pair that is known to match, oldest first. */
-  readonly #remembered = new Set<string>();
+  /** A keyed hash of each (bcrypt hash, password) pair that is known to match. */
+  readonly #remembered = new BoundedMap<string, true>({ maxCount: MAX_REMEMBERED_PASSWORDS });
   /** For each connection, the fingerprints of the passwords that it has proved, by bcrypt hash. */
-  readonly #proofs = new WeakMap<object, Map<string, string>>();
+  readonly #proofs = new WeakMap<object, BoundedMap<string, string>>();
   #secret: Buffer | null = null;
   /** A dummy hash against which the passwords of unknown users are verified. Created lazily. */
   #decoy: Promise<string> | null = null;
@@ -196,11 +197,14 @@ export class Passwords {
     );
     if (typeof match === "boolean" && catchUp !== undefined) await catchUp();
     if (match === null || match === false) return match;
-    evictOldest(this.#remembered.add(fingerprint), MAX_REMEMBERED_PASSWORDS);
+    this.#remembered.set(fingerprint, true);
     if (connection !== undefined) {
-      const proved = this.#proofs.get(connection) ?? new Map<string, string>();
-      this.#proofs.set(connection, proved.set(account, fingerprint));
-      evictOldest(proved, MAX_PASSWORDS_PER_CONNECTION);
+      this.#proofs
+        .getOrInsertComputed(
+          connection,
+          () => new BoundedMap({ maxCount: MAX_PASSWORDS_PER_CONNECTION }),
+        )
+        .set(account, fingerprint);
     }
     return true;
   }
@@ -285,8 +289,4 @@ export class Passwords {
     this.#running--;
     this.#startWaiting();
   };
-}
-
-function evictOldest(cache: Set<string> | Map<string, string>, maxSize: number): void {
-  if (cache.size > maxSize) cache.delete(cache.keys().next().value!);
 }

@@ -1,5 +1,6 @@
 /** The roles and permissions of users, as extensions see them. */
 
+import { BoundedMap } from "@kvorum/base";
 import { authpb } from "@kvorum/proto";
 import type { Auth } from "@kvorum/store";
 import { MAX_CACHED_USERS } from "./limits.ts";
@@ -34,7 +35,7 @@ function readUserAccess(auth: Accounts, user: string): UserAccess {
 
 /** Returns the same object for a user until users or roles change, so callers can memoize by it. */
 export class UserAccessCache {
-  readonly #users = new Map<string, UserAccess>();
+  readonly #users = new BoundedMap<string, UserAccess>({ maxCount: MAX_CACHED_USERS });
   #auth: Accounts | null = null;
   #revision = 0;
 
@@ -45,7 +46,6 @@ export class UserAccessCache {
     this.#revision = auth.revision;
     let access = this.#users.get(user);
     if (access !== undefined) return access;
-    if (this.#users.size === MAX_CACHED_USERS) this.#users.delete(this.#users.keys().next().value!);
     access = readUserAccess(auth, user);
     this.#users.set(user, access);
     return access;

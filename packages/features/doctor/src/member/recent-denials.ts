@@ -1,6 +1,6 @@
 /** Keeps the ranges that each user was denied last, in bounded memory, and reports them to root. */
 
-import { type Clock, latin1ToBytes, OPEN_END } from "@kvorum/base";
+import { BoundedMap, type Clock, latin1ToBytes, OPEN_END } from "@kvorum/base";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import type { Extension, ExtensionHost } from "@kvorum/server/extension";
 import { DENIALS_CALL, type DenialsReport, type RecentDenial } from "../evidence/denials-call.ts";
@@ -17,7 +17,7 @@ type Entry = Omit<RecentDenial, "ageMs"> & { readonly atMs: number };
 export class RecentDenials {
   readonly #clock: Pick<Clock, "monotonicMs">;
   /** Both the users and their entries are in the order of their last denial. */
-  readonly #byUser = new Map<string, Entry[]>();
+  readonly #byUser = new BoundedMap<string, Entry[]>({ maxCount: MAX_USERS });
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
     this.#clock = clock;
@@ -31,14 +31,13 @@ export class RecentDenials {
       (one) => one.access !== access || one.key !== key || one.rangeEnd !== rangeEnd,
     );
     const entry = { user, access, key, rangeEnd, atMs: this.#clock.monotonicMs() };
-    this.#byUser.delete(user);
     this.#byUser.set(user, [...others, entry].slice(-MAX_RANGES));
-    if (this.#byUser.size > MAX_USERS) this.#byUser.delete(this.#byUser.keys().next().value!);
   }
 
   list(): RecentDenial[] {
     const nowMs = this.#clock.monotonicMs();
-    return [...this.#byUser.values()]
+    return this.#byUser
+      .values()
       .flat()
       .map(({ atMs, ...denial }) => ({ ...denial, ageMs: Math.round(nowMs - atMs) }))
       .filter(({ ageMs }) => ageMs <= MAX_AGE_MS);

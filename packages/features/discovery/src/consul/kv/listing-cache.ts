@@ -4,8 +4,8 @@
  * those that the caller may read, so callers with the same permissions share a listing.
  */
 
+import { BoundedMap } from "@kvorum/base";
 import { MAX_CACHED_RESULTS } from "../limits.ts";
-import { BoundedMap } from "../model/bounded-map.ts";
 import { idOfIntervals, type KeySummary } from "./index-table.ts";
 import type { Listing } from "./listing-scan.ts";
 
@@ -31,10 +31,10 @@ export interface ListingSlot {
 }
 
 export class ListingCache {
-  readonly #entries: BoundedMap<Entry>;
+  readonly #entries: BoundedMap<string, Entry>;
 
   constructor(maxBytes: number) {
-    this.#entries = new BoundedMap(MAX_CACHED_RESULTS, maxBytes);
+    this.#entries = new BoundedMap({ maxCount: MAX_CACHED_RESULTS, maxBytes });
   }
 
   slotOf(

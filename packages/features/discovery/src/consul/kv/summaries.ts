@@ -1,9 +1,9 @@
 /** Summarizes key ranges. Further reads of the same ranges need no scan until the store changes. */
 
+import { BoundedMap } from "@kvorum/base";
 import type { Interval } from "@kvorum/feature-kit";
 import type { ExtensionHost } from "@kvorum/server/extension";
 import { MAX_CACHED_RESULTS } from "../limits.ts";
-import { BoundedMap } from "../model/bounded-map.ts";
 import { idOfIntervals, type KeySummary } from "./index-table.ts";
 
 const MAX_ID_BYTES = 1 << 20;
@@ -15,7 +15,10 @@ interface Known {
 
 export class Summaries {
   readonly #host: ExtensionHost;
-  readonly #known = new BoundedMap<Known>(MAX_CACHED_RESULTS, MAX_ID_BYTES);
+  readonly #known = new BoundedMap<string, Known>({
+    maxCount: MAX_CACHED_RESULTS,
+    maxBytes: MAX_ID_BYTES,
+  });
 
   constructor(host: ExtensionHost) {
     this.#host = host;
