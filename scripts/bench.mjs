@@ -14,4 +14,4 @@ if (hasReleaseRuntime) {
   process.env.PATH = `${nodeDirectory()}${delimiter}${process.env.PATH}`;
 } else console.error(`bench: there is no release for this platform; using ${process.version}`);
 unsetExtraCaCertificates();
-run("node", [join(root, "packages/testing/bench/dist/main.js"), ...process.argv.slice(2)]);
+run("node", [join(root, "packages/testing/bench/src/main.ts"), ...process.argv.slice(2)]);

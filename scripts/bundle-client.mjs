@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { commit, target } from "./bundle-options.mjs";
 import { licenseOf } from "./licenses.mjs";
-import { packagesFolder, root, SOURCE_CONDITION } from "./workspaces.mjs";
+import { packagesFolder, root } from "./workspaces.mjs";
 
 /** The library's entry point below packages/. */
 export const CLIENT_MODULE = "client/library/src/index.ts";
@@ -20,7 +20,6 @@ const options = {
   absWorkingDir: root,
   bundle: true,
   platform: "node",
-  conditions: [SOURCE_CONDITION],
   target: "es2025",
   define: { BUILD_COMMIT: JSON.stringify(commit) },
   // Minify, because kvorum-client contains both formats. Keep names so that stack traces stay readable.

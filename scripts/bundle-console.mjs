@@ -8,9 +8,9 @@ import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { target } from "./bundle-options.mjs";
 import { licenseOf } from "./licenses.mjs";
-import { packagesFolder, root, SOURCE_CONDITION } from "./workspaces.mjs";
+import { packagesFolder, root } from "./workspaces.mjs";
 
-export const consoleSource = join(packagesFolder, "features", "console", "src");
+const consoleSource = join(packagesFolder, "features", "console", "src");
 const folder = join(target, "console");
 
 export async function bundleConsole() {
@@ -21,7 +21,6 @@ export async function bundleConsole() {
     entryNames: "[name]-[hash]",
     chunkNames: "[hash]",
     bundle: true,
-    conditions: [SOURCE_CONDITION, "module"],
     splitting: true,
     format: "esm",
     // The oldest browser versions that support popovers and the CSS function light-dark().
@@ -48,15 +47,9 @@ export async function bundleConsole() {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   for (const [name, contents] of files) {
-    writeFileSync(join(folder, `${name}.gz`), compress(contents));
+    writeFileSync(join(folder, `${name}.gz`), gzipSync(contents, { level: 9 }));
   }
   writeFileSync(join(folder, "LICENSES.txt"), librariesIn(metafile).map(licenseOf).join("\n\n"));
-}
-
-/** memLevel sets the length of the deflate blocks, and the best length differs between files. */
-function compress(contents) {
-  const results = [5, 6, 7, 8, 9].map((memLevel) => gzipSync(contents, { level: 9, memLevel }));
-  return results.reduce((best, result) => (result.length < best.length ? result : best));
 }
 
 function librariesIn({ inputs }) {

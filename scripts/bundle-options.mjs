@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { bundledPackages, directAddons } from "./bundle-addons.mjs";
 import { lazyBuiltins } from "./bundle-builtins.mjs";
-import { root, SOURCE_CONDITION, workspaces } from "./workspaces.mjs";
+import { root, workspaces } from "./workspaces.mjs";
 
 export const target = join(root, "dist");
 
@@ -37,7 +37,6 @@ export function commonOptions(plugins) {
   return {
     absWorkingDir: root,
     outdir: target,
-    conditions: [SOURCE_CONDITION, "module"],
     bundle: true,
     platform: "node",
     target: "node26",

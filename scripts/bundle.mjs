@@ -4,11 +4,10 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { join } from "node:path";
 import { bundleClient } from "./bundle-client.mjs";
 import { bundleCommands, bundleNames } from "./bundle-commands.mjs";
-import { bundleConsole, consoleSource } from "./bundle-console.mjs";
+import { bundleConsole } from "./bundle-console.mjs";
 import { bundleLibraries, libraryNames } from "./bundle-libraries.mjs";
 import { commit, target } from "./bundle-options.mjs";
-import { COMPILED_STAMP } from "./compile.mjs";
-import { filesBelow, root } from "./workspaces.mjs";
+import { filesBelow, isTestCode, root, workspaces } from "./workspaces.mjs";
 
 /** Records the commit of the last complete build. */
 const stamp = join(target, "commit");
@@ -21,12 +20,15 @@ function isStale() {
   const oldestMs = Math.min(...outputs.map(modifiedAtMs));
   if (oldestMs === 0 || readFileSync(stamp, "utf8") !== `${commit}\n`) return true;
   const inputs = [
-    COMPILED_STAMP,
+    join(root, "package-lock.json"),
+    join(root, "tsconfig.base.json"),
     ...filesBelow(join(root, "scripts")),
-    // The console's stylesheets and images are not compiled.
-    ...filesBelow(consoleSource).filter((path) => !/\.tsx?$/.test(path)),
+    ...workspaces
+      .flatMap(({ folder }) => filesBelow(join(folder, "src")))
+      .filter((path) => !isTestCode(path)),
   ];
-  return inputs.some((path) => modifiedAtMs(path) > oldestMs);
+  // Unlike the modification time, the change time also advances if an older file is moved here.
+  return inputs.some((path) => statSync(path).ctimeMs > oldestMs);
 }
 
 /**
@@ -40,7 +42,7 @@ function removeOutputsBefore(timeMs) {
   }
 }
 
-/** Does nothing if no source has been compiled since the last call. */
+/** Does nothing if no source has changed since the last call. */
 export async function bundle() {
   if (!isStale()) return;
   mkdirSync(target, { recursive: true });

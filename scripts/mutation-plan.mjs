@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { dirname, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { selectTests } from "./test-selection.mjs";
-import { root, SOURCE_CONDITION, sourcesOf, workspaceOf } from "./workspaces.mjs";
+import { root, sourcesOf, workspaceOf } from "./workspaces.mjs";
 
 export const USAGE = `usage: npm run mutate -- FILE[:LINES]... [--tests TARGET]...
 
@@ -59,11 +59,11 @@ export function planMutation(args, cwd = root) {
     testRunner: "tap",
     tap: {
       testFiles: tests.map((file) => relative(workspace.folder, file)),
-      nodeArgs: [`--conditions=${SOURCE_CONDITION}`, "--test-reporter=tap"],
+      nodeArgs: ["--test-reporter=tap"],
     },
     tsconfigFile: "none",
     disableTypeChecks: false,
-    ignorePatterns: ["dist", ".stryker-tmp*"],
+    ignorePatterns: [".stryker-tmp*"],
     concurrency: 1,
     timeoutMS: 20_000,
     reporters: ["clear-text", "progress"],

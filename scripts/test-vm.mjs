@@ -26,5 +26,5 @@ function buildRelease() {
 }
 
 const release = resolve(process.env.INIT_CWD ?? "", process.argv[2] ?? buildRelease());
-const main = "packages/testing/end-to-end/dist/virtual-machine/main.js";
+const main = "packages/testing/end-to-end/src/virtual-machine/main.ts";
 run(process.execPath, ["--test-reporter=spec", main, release]);

@@ -7,9 +7,6 @@ import { fileURLToPath } from "node:url";
 export const root = join(fileURLToPath(import.meta.url), "..", "..");
 export const packagesFolder = join(root, "packages");
 
-/** The export condition that selects a package's TypeScript source instead of its build output. */
-export const SOURCE_CONDITION = "@kvorum/source";
-
 export const readManifest = (folder) =>
   JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
 
@@ -53,10 +50,4 @@ export const sourcesOf = ({ folder }) =>
 export function isTestCode(file) {
   const inPackage = relative(workspaceOf(file).folder, file);
   return file.endsWith(".test.ts") || inPackage.split(sep).includes("testing");
-}
-
-/** Returns the path of a source file's build output, such as dist/a/b.js for src/a/b.ts. */
-export function outputOf(source, extension = ".js") {
-  const { folder } = workspaceOf(source);
-  return join(folder, "dist", relative(join(folder, "src"), source)).replace(/\.tsx?$/, extension);
 }

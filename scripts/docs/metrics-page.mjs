@@ -4,7 +4,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { compiled } from "../command-tables.mjs";
+import { importSource } from "../command-tables.mjs";
 
 const SECTIONS = [
   ["etcd's metrics", /^(etcd|grpc)_/],
@@ -26,8 +26,8 @@ const featureFlags = (directory) => [
 ];
 
 async function declaredFamilies() {
-  const { extensions } = await compiled("features/registry/dist/index.js");
-  const { startTestMember } = await compiled("testing/testkit/dist/features/test-member.js");
+  const { extensions } = await importSource("features/registry/src/index.ts");
+  const { startTestMember } = await importSource("testing/testkit/src/features/test-member.ts");
   let registry;
   const start = (host) => {
     registry = host.metrics;

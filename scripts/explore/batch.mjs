@@ -10,7 +10,6 @@ const LOG_LINES = 100;
 export async function runBatch({ file, pattern, seeds, timeoutMs }) {
   const args = [
     "--test",
-    "--enable-source-maps",
     "--test-reporter=spec",
     "--test-reporter-destination=stderr",
     `--test-reporter=${new URL("../test-counter.mjs", import.meta.url)}`,

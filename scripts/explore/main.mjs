@@ -5,8 +5,8 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { constants, getPriority, setPriority } from "node:os";
 import { relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { installAndBuild, unsetExtraCaCertificates } from "../setup.mjs";
-import { outputOf, root } from "../workspaces.mjs";
+import { installAndBuild, shareCompileCache, unsetExtraCaCertificates } from "../setup.mjs";
+import { root } from "../workspaces.mjs";
 import { runBatch } from "./batch.mjs";
 import { explore } from "./exploration.mjs";
 import { SEARCHES } from "./searches.mjs";
@@ -66,7 +66,7 @@ function replayCommand({ file, pattern }, seeds) {
 }
 
 async function run(search, seeds) {
-  const batch = { ...search, file: outputOf(search.file), seeds, timeoutMs: TIMEOUT_MS };
+  const batch = { ...search, seeds, timeoutMs: TIMEOUT_MS };
   const { outcome, details } = await runBatch(batch);
   const minutes = (process.uptime() / 60).toFixed(1).padStart(5);
   console.log(`${minutes} min  ${search.name.padEnd(15)} ${outcome.padEnd(7)} ${seeds}`);
@@ -78,6 +78,7 @@ async function run(search, seeds) {
 const options = readArguments();
 await installAndBuild({ types: "skip" });
 unsetExtraCaCertificates();
+shareCompileCache();
 // A member that inherits niceness 0 raises its priority, and would starve the other searches.
 setPriority(Math.max(1, getPriority()));
 // A normal exit also stops the running batches.

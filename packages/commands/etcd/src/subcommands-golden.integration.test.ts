@@ -17,7 +17,7 @@ interface GoldenLine {
   readonly exit?: number;
 }
 
-const main = join(repositoryRoot, "packages/commands/etcd/dist/main.js");
+const main = join(repositoryRoot, "bin/etcd");
 
 test("subcommand output matches the recordings", () => {
   const lines = (recordedCommands("start-errors") as readonly GoldenLine[]).filter(

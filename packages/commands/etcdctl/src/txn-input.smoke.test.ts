@@ -10,7 +10,7 @@ import { kvorumServer } from "@kvorum/testkit";
 import { startMember } from "./testing/recorded-member.ts";
 
 const command = kvorumServer();
-const main = new URL("./main.js", import.meta.url).pathname;
+const main = new URL("./main.ts", import.meta.url).pathname;
 
 test("txn writes nothing if its pipe closes early, but accepts a file without trailing blank lines", {
   skip: command === null ? "packages/commands/etcd is not built" : false,

@@ -302,7 +302,7 @@ test("migrate rejects invalid target versions and WALs that the target cannot re
 test("a defragmented database remains accessible only to its owner", async () => {
   const dataDirectory = fresh();
   cpSync(sample.dataDirectory, dataDirectory, { recursive: true });
-  const main = new URL("./main.js", import.meta.url).pathname;
+  const main = new URL("./main.ts", import.meta.url).pathname;
   const words = [process.execPath, main, "defrag", "--data-dir", dataDirectory];
   const { status, stderr } = spawnSync("sh", ["-c", 'umask 022; exec "$0" "$@"', ...words], {
     encoding: "utf8",
@@ -350,7 +350,7 @@ test("a database locked by a Go member is not modified", {
   const directory = fresh();
   await printed("snapshot", "restore", sample.snapshot, "--data-dir", directory);
   const path = join(directory, "member/snap/db");
-  const main = new URL("./main.js", import.meta.url).pathname;
+  const main = new URL("./main.ts", import.meta.url).pathname;
   const words = [process.execPath, main, "defrag", "--data-dir", directory, "--timeout", "100ms"];
   const copy = join(directory, "member/snap/db.tmp.123456");
   writeFileSync(copy, "what the member writes while it is defragmented online");

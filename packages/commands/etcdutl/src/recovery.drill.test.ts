@@ -18,8 +18,8 @@ import {
 } from "@kvorum/testkit";
 import { bytes, DataOwner, go, kvorum, skipWithoutBoth } from "./testing/data-owner.ts";
 
-const etcdctl = [process.execPath, join(repositoryRoot, "packages/commands/etcdctl/dist/main.js")];
-const etcdutl = [process.execPath, join(repositoryRoot, "packages/commands/etcdutl/dist/main.js")];
+const etcdctl = [process.execPath, join(repositoryRoot, "bin/etcdctl")];
+const etcdutl = [process.execPath, join(repositoryRoot, "bin/etcdutl")];
 const BUMP = 1_000_000;
 
 function run(command: readonly string[], ...words: readonly string[]): void {

@@ -10,7 +10,7 @@ test("the README's example runs and applies its proposal", async () => {
   const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
   const code = /```js\n([\s\S]*?)```/.exec(readme)?.[1];
   assert.ok(code !== undefined);
-  const index = new URL("./index.js", import.meta.url).href;
+  const index = new URL("./index.ts", import.meta.url).href;
   const folder = mkdtempSync(join(tmpdir(), "kvorum-raft-"));
   try {
     const path = join(folder, "example.mjs");

@@ -67,7 +67,7 @@ test("openDataDirectory() rejects a second member until the first releases the l
 test("the lock of a killed process is released immediately", async () => {
   const path = freshDirectory();
   const script = `
-    import { NodeFileSystem, openDataDirectory } from ${JSON.stringify(new URL("./index.js", import.meta.url))};
+    import { NodeFileSystem, openDataDirectory } from ${JSON.stringify(new URL("./index.ts", import.meta.url))};
     openDataDirectory({ fileSystem: new NodeFileSystem(), path: ${JSON.stringify(path)} });
     console.log("locked");
     setInterval(() => {}, 1000);`;

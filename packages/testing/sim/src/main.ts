@@ -12,7 +12,7 @@ import { shrink } from "./run/shrink.ts";
 
 /** Every Nth seed runs twice, to check determinism. */
 const TWICE_EVERY = 100;
-const COMMAND = "node packages/testing/sim/dist/main.js";
+const COMMAND = "node packages/testing/sim/src/main.ts";
 
 function planOf(seed: number, options: CommandLine): Plan {
   return takeShares((options.isBasic ? makePlan : makeSearchPlan)(seed, options.durationMs), {

@@ -5,7 +5,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 
 const FULL = "/dev/full";
-const module = new URL("./index.js", import.meta.url).href;
+const module = new URL("./index.ts", import.meta.url).href;
 
 /** Runs a script that writes to stdout and stderr, and returns its captured output. */
 function write(stdio: readonly ["ignore", number | "pipe", number | "pipe"]): string {

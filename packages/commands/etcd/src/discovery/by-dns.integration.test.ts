@@ -21,8 +21,8 @@ function skipReason(): string | false {
 
 const SCRIPT = `
 set -eu
-etcd() { node "$ROOT/packages/commands/etcd/dist/main.js" "$@"; }
-etcdctl() { node "$ROOT/packages/commands/etcdctl/dist/main.js" --command-timeout 60s "$@"; }
+etcd() { node "$ROOT/bin/etcd" "$@"; }
+etcdctl() { node "$ROOT/bin/etcdctl" --command-timeout 60s "$@"; }
 ip link set lo up
 echo 'nameserver 127.0.0.1' > resolv.conf
 mount --bind resolv.conf /etc/resolv.conf

@@ -15,7 +15,7 @@ import {
 } from "@kvorum/testkit";
 import { Client, cluster, grpcConnector, kv } from "@kvorum/transport";
 
-const main = join(repositoryRoot, "packages/commands/etcd/dist/main.js");
+const main = join(repositoryRoot, "bin/etcd");
 const TOKEN = "a-token";
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

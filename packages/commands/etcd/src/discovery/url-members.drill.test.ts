@@ -19,7 +19,7 @@ import {
 } from "@kvorum/testkit";
 import { Client, grpcConnector, kv } from "@kvorum/transport";
 
-const main = join(repositoryRoot, "packages/commands/etcd/dist/main.js");
+const main = join(repositoryRoot, "bin/etcd");
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 /** Waits until the server at `url` reports that it is healthy. */

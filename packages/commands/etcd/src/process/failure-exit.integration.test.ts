@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { HANG_LIMIT_MS, SystemCallFaults, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 
-const module = new URL("./failure-exit.js", import.meta.url).href;
+const module = new URL("./failure-exit.ts", import.meta.url).href;
 
 test("a failed process exits with its code while an I/O thread is blocked", {
   skip: process.platform !== "linux" && "needs Linux",

@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 /** Runs `program` in a new process, so that it has a fresh heap, and returns its stdout. */
 function printedBy(program: string): string {
-  const module = JSON.stringify(new URL("./first-collection.js", import.meta.url));
+  const module = JSON.stringify(new URL("./first-collection.ts", import.meta.url));
   const whole = `import { collectStartGarbage } from ${module};\n${program}`;
   const { stdout, stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", whole], {
     encoding: "utf8",

@@ -55,8 +55,8 @@ function percentages(body: string, ...nodeFlags: string[]): number[] {
   const program = `
     import { getHeapSpaceStatistics } from "node:v8";
     import { setTimeout as sleep } from "node:timers/promises";
-    import { fitHeapToLoad } from ${JSON.stringify(new URL("./heap-growth.js", import.meta.url))};
-    import { V8Flags } from ${JSON.stringify(new URL("./v8-flags.js", import.meta.url))};
+    import { fitHeapToLoad } from ${JSON.stringify(new URL("./heap-growth.ts", import.meta.url))};
+    import { V8Flags } from ${JSON.stringify(new URL("./v8-flags.ts", import.meta.url))};
     const values = [];
     const v8 = new V8Flags();
     fitHeapToLoad({ set: (flag) => (flag.name === "heap-growing-percent" && values.push(flag.value), v8.set(flag)) });

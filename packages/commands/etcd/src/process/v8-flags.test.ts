@@ -7,8 +7,8 @@ test("a worker starts with V8's default flags, and the changed flags are then re
     import { once } from "node:events";
     import { cachedDataVersionTag as tag } from "node:v8";
     import { Worker } from "node:worker_threads";
-    import { THRESHOLDS } from ${JSON.stringify(new URL("./compilation.js", import.meta.url))};
-    import { V8Flags } from ${JSON.stringify(new URL("./v8-flags.js", import.meta.url))};
+    import { THRESHOLDS } from ${JSON.stringify(new URL("./compilation.ts", import.meta.url))};
+    import { V8Flags } from ${JSON.stringify(new URL("./v8-flags.ts", import.meta.url))};
     const initial = tag();
     const v8 = new V8Flags();
     for (const flag of THRESHOLDS) v8.set(flag);

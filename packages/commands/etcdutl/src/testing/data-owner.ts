@@ -242,7 +242,7 @@ export class DataOwner {
     const { dataDirectory } = this.member;
     const aside = `${dataDirectory}-${readdirSync(join(dataDirectory, "..")).length}`;
     renameSync(dataDirectory, aside);
-    const main = join(repositoryRoot, "packages/commands/etcdutl/dist/main.js");
+    const main = join(repositoryRoot, "bin/etcdutl");
     const result = spawnSync(
       process.execPath,
       [main, "hand-back", "--data-dir", aside, "--output-dir", dataDirectory, ...more],

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 
-const module = new URL("./exit-process.js", import.meta.url).href;
+const module = new URL("./exit-process.ts", import.meta.url).href;
 
 /** Exits with code 7 while holding `bytes`. Returns whether a full collection ran during the exit. */
 function collectsAtExit(bytes: number): boolean {

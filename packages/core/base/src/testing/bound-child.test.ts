@@ -11,7 +11,7 @@ test("boundToThisProcess() makes the kernel kill the child when its parent dies"
 }, async () => {
   const script = `
     import { spawn } from "node:child_process";
-    import { boundToThisProcess } from ${JSON.stringify(new URL("./bound-child.js", import.meta.url))};
+    import { boundToThisProcess } from ${JSON.stringify(new URL("./bound-child.ts", import.meta.url))};
     const [program, ...words] = boundToThisProcess(["sleep", "600"]);
     console.log(spawn(program, words, { stdio: "ignore" }).pid);
     setInterval(() => {}, 1000);

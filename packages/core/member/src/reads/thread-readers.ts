@@ -19,7 +19,7 @@ import {
 import type { FetchedMessage, FromReader, ToReader } from "./reader-messages.ts";
 
 /** In a bundle, the thread's file is next to the bundle file and has the same extension. */
-const THREAD_FILE = import.meta.url.endsWith(".cjs") ? "./reader-thread.cjs" : "./reader-thread.js";
+const THREAD_FILE = import.meta.url.endsWith(".cjs") ? "./reader-thread.cjs" : "./reader-thread.ts";
 export const readerThreadUrl: URL = new URL(THREAD_FILE, import.meta.url);
 
 /** Creates a reader pool with one thread for each spare CPU. */

@@ -56,7 +56,7 @@ class Child {
   #waiting: (() => void)[] = [];
 
   constructor(directory: string, commitTimeoutMs: number, launcher: readonly string[] = []) {
-    const script = fileURLToPath(new URL("../testing/lmdb-failure-child.js", import.meta.url));
+    const script = fileURLToPath(new URL("../testing/lmdb-failure-child.ts", import.meta.url));
     const [program, ...args] = [...launcher, process.execPath];
     this.process = spawn(program!, [...args, script, directory, String(commitTimeoutMs)], {
       stdio: ["pipe", "pipe", "ignore"],
@@ -268,7 +268,7 @@ test("a reader process that was killed does not make the store grow", async () =
     });
   for (let i = 0; i < 5; i++) await write();
   const before = backend.sizeBytes;
-  const script = fileURLToPath(new URL("../testing/lmdb-reader-child.js", import.meta.url));
+  const script = fileURLToPath(new URL("../testing/lmdb-reader-child.ts", import.meta.url));
   const child = spawnSync(process.execPath, [script, directory], { encoding: "utf8" });
   assert.deepEqual([child.stdout.trim(), child.signal], ["read 1", "SIGKILL"]);
   for (let i = 0; i < 30; i++) await write();

@@ -14,7 +14,7 @@ import { LmdbBackend } from "./lmdb-backend.ts";
 
 class Site {
   readonly backend: LmdbBackend;
-  readonly worker = new Worker(new URL("../testing/lmdb-revisions-thread.js", import.meta.url));
+  readonly worker = new Worker(new URL("../testing/lmdb-revisions-thread.ts", import.meta.url));
 
   constructor(context: TestContext) {
     const directory = mkdtempSync(join(tmpdir(), "kvorum-revisions-"));

@@ -15,7 +15,7 @@ import { connect, type Remote } from "./rpc.ts";
  * In a bundle, the entry point is next to this file. scripts/release/executable/main.cjs depends on
  * the entry point's name.
  */
-const ENTRY = import.meta.url.endsWith(".cjs") ? "./backup-process.cjs" : "./main.js";
+const ENTRY = import.meta.url.endsWith(".cjs") ? "./backup-process.cjs" : "./main.ts";
 /** How much of the process's stderr is kept for the error message. */
 const STDERR_CHARACTERS = 2000;
 

@@ -6,7 +6,7 @@ import { extname } from "node:path";
 import { gunzipSync } from "node:zlib";
 import type { HttpExchange } from "@kvorum/server/extension";
 
-/** The dist/console directory, relative to either a bundle or this package's build output. */
+/** The dist/console directory, relative to either a bundle or this source file. */
 const FOLDER = new URL(
   import.meta.url.endsWith(".cjs") ? "./console/" : "../../../../../dist/console/",
   import.meta.url,

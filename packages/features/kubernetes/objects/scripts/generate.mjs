@@ -7,7 +7,6 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import protobuf from "protobufjs";
-import { compile } from "../../../../../scripts/compile.mjs";
 
 const [version] = process.argv.slice(2);
 if (!/^v0\.\d+\.\d+$/.test(version ?? "")) throw new Error("usage: generate.mjs v0.MINOR.PATCH");
@@ -132,8 +131,7 @@ export const messages: readonly string[] = ${JSON.stringify(messages, null, 2)};
 `,
 );
 
-await compile();
-const { decodeObject, toYaml } = await import("../dist/index.js");
+const { decodeObject, toYaml } = await import("../src/index.ts");
 let compared = 0;
 for (const kind of Object.keys(kinds)) {
   const sample = join(

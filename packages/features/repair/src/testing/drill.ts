@@ -27,7 +27,7 @@ export async function commandUnderTest(): Promise<DrillOptions["kvorum"]> {
   if (process.env["KVORUM_DRILL_LAST_RELEASE"] !== "1") return runKvorum;
   const path = join(
     (await buildRelease()).root,
-    "packages/testing/testkit/dist/features/run-kvorum.js",
+    "packages/testing/testkit/src/features/run-kvorum.ts",
   );
   return (await import(pathToFileURL(path).href)).runKvorum;
 }

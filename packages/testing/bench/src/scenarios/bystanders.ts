@@ -12,7 +12,7 @@ export async function startBystanders(
   port: number,
   over: AbortSignal,
 ): Promise<{ readonly figures: Promise<Figure[]> }> {
-  const thread = new Worker(new URL("./bystanders-thread.js", import.meta.url), {
+  const thread = new Worker(new URL("./bystanders-thread.ts", import.meta.url), {
     workerData: port,
   });
   over.addEventListener("abort", () => thread.postMessage(null));

@@ -52,7 +52,7 @@ export const floodScenario: Scenario = {
     ];
     for (const kind of ["puts", "large ranges", "new watches"] as const) {
       const workerData: FloodOptions = { port, kind, concurrency: isQuick ? 2 : 500 };
-      const flood = new Worker(new URL("./flood-thread.js", import.meta.url), { workerData });
+      const flood = new Worker(new URL("./flood-thread.ts", import.meta.url), { workerData });
       site.onDispose(async () => void (await flood.terminate()));
       await once(flood, "message");
       const { p99Ms, lostLeases } = await measure(victim, durationMs);

@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { repositoryRoot, skipWithout } from "@kvorum/testkit";
 
 const run = promisify(execFile);
-const MAIN = join(repositoryRoot, "packages/testing/end-to-end/dist/aging/main.js");
+const MAIN = join(repositoryRoot, "packages/testing/end-to-end/src/aging/main.ts");
 const skip = process.platform === "linux" ? skipWithout("openssl") : "needs Linux";
 
 test("repeated activities retain no objects", { skip }, async (t) => {

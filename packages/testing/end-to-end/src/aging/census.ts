@@ -24,8 +24,6 @@ const PATH_LENGTH = 3;
 /** An object counts once more for each multiple of this size, so that a growing buffer shows. */
 const BYTES_PER_COUNT = 16 << 10;
 const EDGE_FIELDS = 3;
-/** A private name after scripts/plain-properties.mjs has renamed it. */
-const RENAMED = /^(\w+)\$[0-9a-f]{6}$/;
 
 /** @param ignored - matches the paths whose objects, and what only they retain, are not counted. */
 export function takeCensus(json: string, ignored: RegExp): Census {
@@ -45,8 +43,7 @@ export function takeCensus(json: string, ignored: RegExp): Census {
     column("self_size"),
     column("edge_count"),
   ];
-  const textOf = (index: number) =>
-    strings[index]!.replace(RENAMED, "#$1").slice(0, 40).replace(/\d+/g, "N");
+  const textOf = (index: number) => strings[index]!.slice(0, 40).replace(/\d+/g, "N");
   const count = nodes.length / fields.length;
   const firstEdges = new Uint32Array(count + 1);
   for (let node = 0; node < count; node++)

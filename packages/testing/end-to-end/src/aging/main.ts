@@ -23,7 +23,7 @@ for (const argument of process.argv.length > 2 ? process.argv.slice(2) : SCENARI
   const scenario = SCENARIOS.get(name);
   if (scenario === undefined) {
     console.error(
-      `usage: main.js [SCENARIO[:ACTIVITY,...]]...\nscenarios: ${[...SCENARIOS.keys()].join(", ")}`,
+      `usage: main.ts [SCENARIO[:ACTIVITY,...]]...\nscenarios: ${[...SCENARIOS.keys()].join(", ")}`,
     );
     process.exit(2);
   }

@@ -22,7 +22,7 @@ const LEASE_TOLERANCE_MS = 5;
 
 /**
  * Checks a history. If it has violations and KVORUM_KEEP_FAILED is set, the history is saved to a
- * file that history/main.js can check again.
+ * file that history/main.ts can check again.
  * @throws Error listing the violations.
  */
 export function evaluateHistory(

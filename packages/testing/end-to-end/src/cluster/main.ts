@@ -3,7 +3,7 @@
  * they are suspended for up to a minute instead. `--storage-minutes` runs the storage soak test
  * (storage-soak.ts), and `--overlap-minutes` injects overlapping faults into three Kvorum members.
  *
- *   node packages/testing/end-to-end/dist/cluster/main.js [--members kvorum,kvorum,go] [--seed N]
+ *   node packages/testing/end-to-end/src/cluster/main.ts [--members kvorum,kvorum,go] [--seed N]
  *     [--cycles N | --pauses N [--longest-seconds N] | --storage-minutes N | --overlap-minutes N]
  *     [--limit-seconds N]
  *

@@ -1,4 +1,4 @@
-/** The release checks and the nightly job run longer seeds, with `main.js --overlap-minutes`. */
+/** The release checks and the nightly job run longer seeds, with `main.ts --overlap-minutes`. */
 
 import { test } from "node:test";
 import { testSeeds } from "@kvorum/base/testing";

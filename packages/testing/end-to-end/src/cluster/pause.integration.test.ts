@@ -1,6 +1,6 @@
 /**
  * Suspends and resumes members of a cluster under load. A pause can last long enough for the other
- * members to detect a lost connection or leader. Use main.js --pauses for more or longer pauses.
+ * members to detect a lost connection or leader. Use main.ts --pauses for more or longer pauses.
  */
 
 import assert from "node:assert/strict";

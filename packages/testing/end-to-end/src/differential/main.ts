@@ -1,7 +1,7 @@
 /**
  * Runs longer comparisons from the command line:
  *
- *   node packages/testing/end-to-end/dist/differential/main.js [--seeds N] [--seed N] [--steps N]
+ *   node packages/testing/end-to-end/src/differential/main.ts [--seeds N] [--seed N] [--steps N]
  *     [--watch-streams N] [--shrink ATTEMPTS] [--first etcd|kvorum] [--second kvorum|etcd]
  *     [--all]
  *

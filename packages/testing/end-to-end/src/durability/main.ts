@@ -1,6 +1,6 @@
 /**
  * Longer crash tests from the command line:
- *   node packages/testing/end-to-end/dist/durability/main.js [--server kvorum|etcd] [--cycles N] [--seed N]
+ *   node packages/testing/end-to-end/src/durability/main.ts [--server kvorum|etcd] [--cycles N] [--seed N]
  *     [--writers N]
  */
 

@@ -48,7 +48,7 @@ export async function runCells(runs: readonly Run[]): Promise<RunResult[]> {
 /** Each run gets a process, because changing the network blocks the event loop. */
 function startWorker({ cell, server }: Run) {
   const args = [cell.name, JSON.stringify(server)];
-  const child = fork(new URL("worker/main.js", import.meta.url), args, {
+  const child = fork(new URL("worker/main.ts", import.meta.url), args, {
     execArgv: [],
     serialization: "advanced",
   });

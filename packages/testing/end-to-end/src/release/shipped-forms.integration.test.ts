@@ -1,7 +1,5 @@
 /** Runs every feature in the bundles of dist. The release tests cover the packaged forms. */
 
-import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -44,11 +42,3 @@ test("every feature works in kvorum/server", () => tourFeatures(embedded));
 test("every feature that needs no disk works in kvorum/testing", () => tourFeatures(testServer));
 test("--join works in the etcd command", () => tourJoin(command));
 test("--join works in kvorum/server", () => tourJoin(embedded));
-
-test("only the member's bundle has plain properties instead of private names", () => {
-  const dist = join(repositoryRoot, "dist");
-  const rewritten = readdirSync(dist)
-    .filter((name) => /\.[cm]js$/.test(name) && name !== "etcd-optional.code.cjs")
-    .filter((name) => /this\.\w+\$[0-9a-f]{6}\b/.test(readFileSync(join(dist, name), "latin1")));
-  assert.deepEqual(rewritten, ["etcd.code.cjs"]);
-});

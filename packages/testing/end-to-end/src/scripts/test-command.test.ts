@@ -96,7 +96,7 @@ test("npm test --changed selects the changed packages and their dependents", () 
   assert.ok(files.includes("features/audit/src/audit.integration.test.ts"));
   assert.ok(files.some((file) => file.startsWith("commands/etcd/")));
   assert.ok(!files.includes(SLOW_TEST) && !files.some((file) => file.startsWith("core/raft/")));
-  assert.deepEqual(selected(["--changed"], ["scripts/compile.mjs"]), selected([]));
+  assert.deepEqual(selected(["--changed"], ["scripts/bundle.mjs"]), selected([]));
   assert.deepEqual(selected(["--changed"]), []);
 });
 

@@ -2,7 +2,7 @@
  * Writes the current release's data directories as fixtures, which later releases must be able to
  * open:
  *
- *     node packages/testing/end-to-end/dist/stored-releases/main.js NAME
+ *     node packages/testing/end-to-end/src/stored-releases/main.ts NAME
  */
 
 import assert from "node:assert/strict";
@@ -130,7 +130,7 @@ async function writeRelease(folder: string): Promise<void> {
 
 const [name, ...rest] = process.argv.slice(2);
 if (name === undefined || rest.length > 0 || !/^[\w.-]+$/.test(name) || /^\.+$/.test(name)) {
-  console.error("usage: main.js NAME, the release that the data is of, such as 0.3.0");
+  console.error("usage: main.ts NAME, the release that the data is of, such as 0.3.0");
   process.exitCode = 2;
 } else {
   const folder = join(RELEASES_FOLDER, name);

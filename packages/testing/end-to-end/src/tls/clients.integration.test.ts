@@ -25,7 +25,7 @@ import { startTlsCluster, type TlsMember } from "./tls-cluster.ts";
 
 const server = serverUnderTest();
 const skip = typeof server === "string" ? server : skipWithout("openssl", "etcdctl", "curl");
-const ownEtcdctl = join(repositoryRoot, "packages/commands/etcdctl/dist/main.js");
+const ownEtcdctl = join(repositoryRoot, "bin/etcdctl");
 
 /** Disposed of after all tests. */
 const cleanups: (() => unknown)[] = [];

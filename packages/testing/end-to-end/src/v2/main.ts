@@ -1,7 +1,7 @@
 /**
  * Command-line tool for longer comparisons of the v2 API with Go etcd 3.4:
  *
- *   node packages/testing/end-to-end/dist/v2/main.js [--seed N] [--seeds N] [--requests N] [--all]
+ *   node packages/testing/end-to-end/src/v2/main.ts [--seed N] [--seeds N] [--requests N] [--all]
  *
  * With --all, each difference is printed and the run continues.
  */

@@ -24,7 +24,7 @@ export interface CommandLine {
   readonly clientsShare: number;
 }
 
-export const usage = `usage: node packages/testing/sim/dist/main.js [options]
+export const usage = `usage: node packages/testing/sim/src/main.ts [options]
 
   --seeds N         run N seeds (default 100)
   --from S          beginning with this one (default 1)

@@ -59,7 +59,7 @@ async function run({
     simulatedMs += ms;
     operations += figures["done"]!;
     if (violations.length > 0) {
-      const again = `node packages/testing/sim/dist/main.js --seed ${seed} --duration ${durationMs}${isBasic ? " --basic" : ""} --trace`;
+      const again = `node packages/testing/sim/src/main.ts --seed ${seed} --duration ${durationMs}${isBasic ? " --basic" : ""} --trace`;
       failures.push(`seed ${seed}: ${violations[0]!.slice(0, 500)}\n  ${again}`);
     }
     if (seed % twiceEvery === 0) {

@@ -28,9 +28,7 @@ function selectedGoServer(): ServerCommand | string {
 export function clusterProgram(kind: ProgramKind): ServerCommand | string {
   if (kind === "go") return selectedGoServer();
   if (kind === "go-3.7") return etcd37Server() ?? "not on PATH: etcd-3.7";
-  return (
-    kvorumServer() ?? "packages/commands/etcd is not built (packages/commands/etcd/dist/main.js)"
-  );
+  return kvorumServer() ?? "the commands are not built: npm run build";
 }
 
 /**

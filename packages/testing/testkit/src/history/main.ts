@@ -1,5 +1,5 @@
 /**
- * Checks a saved history: `node history/main.js FILE [--delivered-through REVISION]`. To benchmark
+ * Checks a saved history: `node history/main.ts FILE [--delivered-through REVISION]`. To benchmark
  * the checkers on a generated history, use `--simulate OPERATIONS [--seed N]`. Prints statistics
  * and violations. Exits with 1 if there are violations and with 2 on a usage error.
  */

@@ -12,7 +12,7 @@ export const librarySuite: Suite = {
   async start(side) {
     const { grpc, member } = await side.start([], { command: kvorumServer()! });
     const root = side.isKvorum ? [dirname(dirname(side.program("kvorum")))] : [];
-    const child = fork(new URL("../library-process.js", import.meta.url), [
+    const child = fork(new URL("../library-process.ts", import.meta.url), [
       member.endpoint,
       ...root,
     ]);
