@@ -15,6 +15,7 @@ import type { LimitName } from "../core/observer.ts";
 import type { BufferPool } from "../core/output-buffer.ts";
 import { ErrorCode } from "../core/protocol.ts";
 import { type TimerWheel, WheelTimer } from "../core/timer-wheel.ts";
+import type { IoPhases, PhasedLink } from "./io-phases.ts";
 
 /**
  * After writing this many bytes without blocking, a connection yields and resumes as a scheduler
@@ -42,6 +43,8 @@ export interface LinkOwner {
   readonly isServer: boolean;
   /** Shared read buffer. Each read is processed before the next one overwrites it. */
   readonly readBuffer: Uint8Array;
+  /** Batches the input of many connections. */
+  readonly phases?: IoPhases;
   readonly closeTimeoutMs: number;
   /**
    * Schedules `link.flush()`. Responses are flushed before the current event-loop iteration ends.
@@ -58,9 +61,10 @@ export interface LinkOwner {
   onReceived?(link: SocketLink): void;
 }
 
-export class SocketLink implements ConnectionHost {
+export class SocketLink implements ConnectionHost, PhasedLink {
   readonly socket: Duplex;
   readonly address: string;
+  deferredBytes = 0;
   readonly #owner: LinkOwner;
   #connection!: Http2Connection;
   #isReading = false;
@@ -88,7 +92,10 @@ export class SocketLink implements ConnectionHost {
     this.#onWriteDone = (error) => this.#written(error ?? null);
     socket.on("error", (error: Error) => this.#lost(error.message));
     socket.on("close", () => this.#closed());
-    socket.on("end", () => this.#lost("closed by the peer"));
+    socket.on("end", () => {
+      owner.phases?.finish(this);
+      this.#lost("closed by the peer");
+    });
   }
 
   get connection(): Http2Connection {
@@ -110,8 +117,11 @@ export class SocketLink implements ConnectionHost {
     for (let chunk = socket.read(); chunk !== null; chunk = socket.read()) {
       this.#received(chunk as Uint8Array);
     }
-    const { readBuffer } = this.#owner;
-    const onRead = (length: number): void => this.#received(readBuffer.subarray(0, length));
+    const { readBuffer, phases } = this.#owner;
+    const onRead = (length: number): void => {
+      const chunk = readBuffer.subarray(0, length);
+      if (phases?.defer(this, chunk) !== true) this.#received(chunk);
+    };
     if (!(socket instanceof Socket && readIntoBuffer(socket, readBuffer, onRead))) {
       socket.on("data", (chunk: Uint8Array) => this.#received(chunk));
     }
@@ -121,7 +131,23 @@ export class SocketLink implements ConnectionHost {
     this.flush();
   }
 
-  #received(chunk: Uint8Array): void {
+  get hasBacklog(): boolean {
+    return this.#connection.hasBacklog;
+  }
+
+  handleInput(chunk: Uint8Array): void {
+    this.#received(chunk, false);
+  }
+
+  writeOutput(): void {
+    if (this.#connection.output.length === 0 && !this.#connection.isEnded) return;
+    const { clock, scheduler } = this.#owner;
+    const startMs = clock.monotonicMs();
+    this.flush();
+    scheduler.chargeRead(clock.monotonicMs() - startMs);
+  }
+
+  #received(chunk: Uint8Array, flushes = true): void {
     const connection = this.#connection;
     if (connection.isEnded) return;
     const { clock, isServer, scheduler } = this.#owner;
@@ -139,7 +165,7 @@ export class SocketLink implements ConnectionHost {
     }
     this.#isReading = false;
     this.#owner.onReceived?.(this);
-    this.flush();
+    if (flushes) this.flush();
     if (isServer) scheduler.chargeRead(clock.monotonicMs() - startMs);
   }
 
