@@ -8,7 +8,7 @@ export { type EntryPhases, EntryTimes } from "./common/entry-times.ts";
 export type {
   IsolationState,
   IsolationView,
-  KeyspaceWriting,
+  KeyspaceSettled,
   Leases,
   RedirectFilter,
   RequestOrigin,

@@ -8,8 +8,8 @@ import { decodeTextFile, MEMBER_REQUESTER, type Timers } from "@kvorum/base";
 import type { GrpcRoutes } from "@kvorum/http2";
 import { errorTable, GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
 import type { Logger } from "@kvorum/telemetry";
+import type { GrpcMember } from "./calls/grpc-member.ts";
 import { LocalCall, LocalCallError } from "./calls/local-call.ts";
-import type { GrpcMember } from "./member/grpc-member.ts";
 import { StartRefused } from "./process/startup-error.ts";
 
 const ROOT = "root";
@@ -66,7 +66,7 @@ export async function enableAuthAtBootstrap(
     logger.warn(error);
   }
   if (auth().isEnabled) return;
-  if (member.isLearner) {
+  if (member.replica.leadership.isLearner) {
     logger.warn("authentication is disabled, and --root-password-file has no effect on a learner");
     return;
   }

@@ -6,12 +6,15 @@ import { defragmentAtBootstrap } from "./bootstrap-defragmentation.ts";
 
 async function warningsAfter(error: Error): Promise<string[]> {
   const warnings: string[] = [];
-  const member = {
+  const replica = {
     disk: { backend: { sizeBytes: 2 ** 21, sizeInUseBytes: 0 } },
-    defragment: () => Promise.reject(error),
+    maintenance: { defragment: () => Promise.reject(error) },
   };
   const logger = { warn: (message: string) => warnings.push(message) };
-  await defragmentAtBootstrap(member as never, { thresholdMegabytes: 1, logger: logger as never });
+  await defragmentAtBootstrap({ replica } as never, {
+    thresholdMegabytes: 1,
+    logger: logger as never,
+  });
   return warnings;
 }
 

@@ -3,7 +3,7 @@ import { databaseSizeFields } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
 import { StorageError } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
-import type { GrpcMember } from "./member/grpc-member.ts";
+import type { GrpcMember } from "./calls/grpc-member.ts";
 
 /**
  * Implements --bootstrap-defrag-threshold-megabytes: defragments the store if it contains at least
@@ -15,11 +15,11 @@ export async function defragmentAtBootstrap(
   { thresholdMegabytes, logger }: { thresholdMegabytes: number; logger: Logger },
 ): Promise<void> {
   if (thresholdMegabytes === 0) return;
-  const { backend } = member.disk;
+  const { backend } = member.replica.disk;
   const thresholdBytes = thresholdMegabytes * 2 ** 20;
   if (backend.sizeBytes - backend.sizeInUseBytes >= thresholdBytes) {
     try {
-      await member.defragment();
+      await member.replica.maintenance.defragment();
     } catch (error) {
       if (!(error instanceof RequestError || error instanceof StorageError)) throw error;
       logger.warn("starting without defragmentation", { error: error.message });

@@ -6,7 +6,7 @@
 import { peerServices as replicaServices } from "@kvorum/member";
 import type { PeerServices } from "@kvorum/peer";
 import { checkPromotion } from "./auth/promotion-credentials.ts";
-import type { GrpcMember } from "./member/grpc-member.ts";
+import type { GrpcMember } from "./calls/grpc-member.ts";
 
 export {
   type Bootstrap,
@@ -20,12 +20,12 @@ export {
 export { Logger, MetricsRegistry } from "@kvorum/telemetry";
 export { type PasswordAlgorithm, Passwords } from "./auth/passwords.ts";
 export { SignedTokens } from "./auth/signed-tokens.ts";
-export { newBootstrap } from "./cluster/founding.ts";
 export {
   GrpcMember,
   type MemberEnvironment,
   type MemberSettings,
-} from "./member/grpc-member.ts";
+} from "./calls/grpc-member.ts";
+export { newBootstrap } from "./cluster/founding.ts";
 export { createServerMetrics, type ServerMetrics } from "./metrics/families.ts";
 export { createServices, type ServiceOptions, type Services } from "./services/index.ts";
 

@@ -9,10 +9,10 @@ import { GrpcStatus } from "@kvorum/proto";
 import { keptStorePaths } from "@kvorum/storage";
 import { memberIdText } from "@kvorum/store";
 import type { MetricsRegistry } from "@kvorum/telemetry";
+import type { GrpcMember } from "./calls/grpc-member.ts";
 import { parseInitialCluster } from "./config/initial-cluster.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import type { Gateway } from "./gateway/gateway.ts";
-import type { GrpcMember } from "./member/grpc-member.ts";
 import type { ServerMetrics } from "./metrics/families.ts";
 import type { GrpcMetrics } from "./metrics/grpc-metrics.ts";
 import type { WatchStreamsGauge } from "./services/watch.ts";
@@ -46,11 +46,11 @@ export interface MetricSources {
 
 export function wireMetrics(sources: MetricSources): void {
   const { registry, metrics, member, http2, gateway, watchStreams } = sources;
-  const { store, disk } = member;
+  const { store, disk } = member.replica;
   const id = memberIdText(member.id);
 
   metrics.serverId.child(id).set(1);
-  metrics.serverVersion.child(member.versions.server).set(1);
+  metrics.serverVersion.child(member.replica.versions.server).set(1);
   metrics.goVersion.child(process.version).set(1);
   metrics.release.child(KVORUM_VERSION).set(1);
   for (const { name, stage, isEnabled } of sources.featureGates) {
@@ -75,17 +75,17 @@ export function wireMetrics(sources: MetricSources): void {
   const { diverged } = keptStorePaths(disk.directory.path);
   metrics.divergedStore.readFrom(() => (disk.fileSystem.status(diverged) === null ? 0 : 1));
   metrics.isolated.readFrom(() => (member.replica.isolation.state === "connected" ? 0 : 1));
-  metrics.hasLeader.readFrom(() => (member.hasLeader ? 1 : 0));
-  metrics.isLeader.readFrom(() => (member.isLeader ? 1 : 0));
-  metrics.isLearner.readFrom(() => (member.isLearner ? 1 : 0));
+  metrics.hasLeader.readFrom(() => (member.replica.leadership.hasLeader ? 1 : 0));
+  metrics.isLeader.readFrom(() => (member.replica.leadership.isLeader ? 1 : 0));
+  metrics.isLearner.readFrom(() => (member.replica.leadership.isLearner ? 1 : 0));
   metrics.learnerLag.readFrom(() => Math.round(member.replica.learnerLagMs) / 1000);
   metrics.walSyncAge.readFrom(() => Math.round(member.replica.syncAgeMs) / 1000);
   metrics.lastIndex.readFrom(() => member.replica.lastEntry.index);
   metrics.lastTerm.readFrom(() => member.replica.lastEntry.term);
-  metrics.proposalsCommitted.readFrom(() => member.status().committedIndex);
+  metrics.proposalsCommitted.readFrom(() => member.replica.status.committedIndex);
   metrics.proposalsApplied.readFrom(() => store.appliedIndex);
-  metrics.proposalsPending.readFrom(() => member.pendingProposalsCount);
-  metrics.quotaBackendBytes.readFrom(() => member.quotaBackendBytes);
+  metrics.proposalsPending.readFrom(() => member.replica.proposals.pendingCount);
+  metrics.quotaBackendBytes.readFrom(() => member.replica.quotaBackendBytes);
   metrics.heapLimit.set(member.heap.limitBytes);
   metrics.v2StoreSize.readFrom(() => store.keyspace.sizeBytes);
   metrics.authRevision.readFrom(() => store.auth.revision);
@@ -134,7 +134,7 @@ export function wireMetrics(sources: MetricSources): void {
       metrics.alarms.child(memberIdText(memberID), ALARM_NAMES[alarm] ?? String(alarm)).set(1);
     }
     for (const child of metrics.clusterVersion.children()) child.instrument.set(0);
-    const cluster = member.versions.cluster;
+    const cluster = member.replica.versions.cluster;
     if (cluster !== null) {
       metrics.clusterVersion.child(cluster.split(".").slice(0, 2).join(".")).set(1);
     }

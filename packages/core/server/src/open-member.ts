@@ -16,9 +16,9 @@ import { lmdbEngine, NodeFileSystem, writeIdentity } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import { bcryptHasher } from "./auth/passwords.ts";
 import type { TokenAuthority } from "./auth/signed-tokens.ts";
+import { GrpcMember, type MemberEnvironment } from "./calls/grpc-member.ts";
 import { peerRouter, peerSourceAddress } from "./cluster/peer-addresses.ts";
 import type { ServerConfig } from "./config/server-config.ts";
-import { GrpcMember, type MemberEnvironment } from "./member/grpc-member.ts";
 import { toMemberSettings } from "./member/member-settings.ts";
 import { oversizedV2Warning } from "./memory/heap-warnings.ts";
 import { processHeap } from "./memory/process-heap.ts";
@@ -136,7 +136,7 @@ export async function openMember(
   opened.member = stops.use(member);
   stops.defer(() => httpRequests.close());
   try {
-    writeIdentity(fileSystem, member.disk.directory.path, member.disk);
+    writeIdentity(fileSystem, member.replica.disk.directory.path, member.replica.disk);
   } catch (error) {
     // A member must be able to start on a full disk.
     logger.warn("failed to save a copy of the member's ID", { error: messageOf(error) });

@@ -73,7 +73,7 @@ test("a member that fails partway through an entry applies all of it after a res
   const dataDir = temporaryDirectory(t);
   const first = await running(t, dataDir);
   await put(first.channel, "a", "0");
-  const { backend } = first.server.member.disk;
+  const { backend } = first.server.member.replica.disk;
   const putRevision = backend.putRevision.bind(backend);
   backend.putRevision = (main, sub, tombstone, value) => {
     if (sub === 1) throw new RangeError("Array buffer allocation failed");

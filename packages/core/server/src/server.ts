@@ -25,6 +25,7 @@ import { randomTokenPrefix } from "./auth/token-prefix.ts";
 import { TokenSharing } from "./auth/token-sharing.ts";
 import { enableAuthAtBootstrap, readRootPassword } from "./bootstrap-auth.ts";
 import { defragmentAtBootstrap } from "./bootstrap-defragmentation.ts";
+import type { GrpcMember } from "./calls/grpc-member.ts";
 import { isTokenNeeded } from "./cluster/discovery.ts";
 import { bootstrapOf, hasWal } from "./cluster/first-start.ts";
 import { checkPeerAddresses } from "./cluster/peer-addresses.ts";
@@ -39,7 +40,6 @@ import { RouteTable } from "./http/route-table.ts";
 import { createHttpBuffers } from "./http-servers.ts";
 import { startInMemory } from "./in-memory.ts";
 import { createListeners } from "./listeners/listeners.ts";
-import type { GrpcMember } from "./member/grpc-member.ts";
 import { createServerMetrics } from "./metrics/families.ts";
 import { GrpcMetrics } from "./metrics/grpc-metrics.ts";
 import { watchLoop } from "./metrics/loop-watch.ts";
@@ -152,7 +152,7 @@ async function logReplayed(
   started: Promise<void>,
   { timers }: ServerDependencies,
 ): Promise<void> {
-  const { committedIndex } = member.status();
+  const { committedIndex } = member.replica.status;
   while (member.store.appliedIndex < committedIndex) {
     const delay = new Promise((resolve) => timers.after(REPLAY_POLL_MS, () => resolve("pending")));
     if ((await Promise.race([started, delay])) !== "pending") return;
@@ -163,7 +163,7 @@ async function logReplayed(
  * Locks the store in memory.
  * @throws StartRefused, after logging the error
  */
-function lockStore({ disk }: GrpcMember, logger: Logger): void {
+function lockStore({ replica: { disk } }: GrpcMember, logger: Logger): void {
   try {
     lockMappedFile(realpathSync(join(disk.directory.snapDirectory, LMDB_FILE)));
   } catch (error) {
@@ -238,7 +238,7 @@ async function serve(
     extensions.setReady();
     const onFullCollection = (): void => startup.metrics.fullCollections.increment();
     stops.components.defer(
-      watchLoop(member.loopHolds, { ...ports, files: linuxFiles, onFullCollection }),
+      watchLoop(member.replica.loopHolds, { ...ports, files: linuxFiles, onFullCollection }),
     );
     const { timers } = ports;
     const parts = { config, logger, timers, listeners, http2, edges, member, extensions, stops };
@@ -347,7 +347,7 @@ function createApi(startup: Startup, { member, peerRequests }: OpenedMember): Ap
       client_handshakes: tls.client?.starts.queue,
       peer_handshakes: tls.peer?.starts.queue,
       passwords: passwords.queue,
-      large_reads: member.reads.queue,
+      large_reads: member.replica.largeReads.queue,
     },
     { registry, metrics, logger, clock: ports.clock },
   );
@@ -361,7 +361,7 @@ function createApi(startup: Startup, { member, peerRequests }: OpenedMember): Ap
     passwords,
     tokenPrefix: randomTokenPrefix,
     tokens,
-    runSliced: (job, done, failed) => member.jobs.run(job, done, failed),
+    runSliced: (job, done, failed) => member.replica.jobs.run(job, done, failed),
   });
   stops.components.use(services);
   stops.streams.defer(() => services.endStreams());
@@ -374,7 +374,7 @@ function addV2Api(startup: Startup, member: GrpcMember, passwords: Passwords): v
   const v2 = new V2Api({
     member,
     name: config.name,
-    appends: member.appends,
+    appends: member.replica.appends,
     leaderSinceMs: () => member.replica.leaderSinceMs,
     httpBuffers: startup.httpBuffers,
     admit: admitKeyOperation,
@@ -410,12 +410,12 @@ async function prepareStore({ config, logger }: Startup, member: GrpcMember): Pr
 async function joinCluster(startup: Startup, member: GrpcMember): Promise<void> {
   const { config, logger, ports, httpListeners } = startup;
   const started = member.start();
-  if (!member.hasLeader) ports.awaitingLeader?.();
+  if (!member.replica.leadership.hasLeader) ports.awaitingLeader?.();
   // After a crash, a `member update` may be only in the log.
   await logReplayed(member, started, ports);
   const mismatch = checkPeerAddresses(
     config,
-    member.disk.memberId,
+    member.replica.disk.memberId,
     member.store.members.list,
     logger,
   );

@@ -28,15 +28,17 @@ function serverParts(
     },
     member: {
       id: 1n,
-      isLeader: true,
-      votersCount: 3,
-      transferTarget: 2n,
+      store: { members: { list: [{}, {}, {}] } },
       settings: { electionTimeoutMs: 1000 },
-      replica: { leaseCheckpoints: { writeLast: nothing } },
-      transferLeadership: (_target: bigint, done: () => void) => {
-        steps.push("another member leads");
-        queueMicrotask(done);
-        return () => {};
+      replica: {
+        leadership: { isLeader: true },
+        transferTarget: 2n,
+        leaseCheckpoints: { writeLast: nothing },
+        transferLeadership: (_target: bigint, done: () => void) => {
+          steps.push("another member leads");
+          queueMicrotask(done);
+          return () => {};
+        },
       },
     },
   };

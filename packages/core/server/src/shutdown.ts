@@ -13,11 +13,11 @@ import {
 import type { Http2Server } from "@kvorum/http2";
 import { memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
+import type { GrpcMember } from "./calls/grpc-member.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import type { ExtensionRuntime } from "./extensions/extension-runtime.ts";
 import type { HttpServers } from "./http-servers.ts";
 import type { Listeners } from "./listeners/listeners.ts";
-import type { GrpcMember } from "./member/grpc-member.ts";
 
 export interface ServerParts {
   readonly config: ServerConfig;
@@ -46,7 +46,7 @@ export async function shutDown(parts: ServerParts): Promise<void> {
   const clientFacing = listeners.all.filter((listener) => !listeners.peer.includes(listener));
   await Promise.all(clientFacing.map((listener) => listener.close()));
   edges.client.endConnections();
-  const graceMs = member.requestTimeoutMs;
+  const graceMs = member.replica.requestTimeoutMs;
   await writeLeases(member, timers);
   await handOver(member, logger, timers);
   // Time during which this process was suspended does not count against the clients' grace period.
@@ -89,15 +89,15 @@ function writeLeases(member: GrpcMember, timers: Timers): Promise<void> {
  */
 async function handOver(member: GrpcMember, logger: Logger, timers: Timers): Promise<void> {
   const local = { "local-member-id": memberIdText(member.id) };
-  if (!member.isLeader) {
+  if (!member.replica.leadership.isLeader) {
     logger.info("skipped leadership transfer; local server is not leader", local);
     return;
   }
-  if (member.votersCount <= 1) {
+  if (member.store.members.list.filter(({ isLearner }) => !isLearner).length <= 1) {
     logger.info("skipped leadership transfer for single voting member cluster", local);
     return;
   }
-  const target = member.transferTarget;
+  const target = member.replica.transferTarget;
   if (target === null) {
     logger.warn("leadership transfer failed", { ...local, error: "no connected voter" });
     return;
@@ -105,7 +105,7 @@ async function handOver(member: GrpcMember, logger: Logger, timers: Timers): Pro
   const names = { ...local, "transferee-member-id": memberIdText(target) };
   logger.info("leadership transfer starting", names);
   const isDone = await new Promise<boolean>((done) => {
-    const giveUp = member.transferLeadership(target, () => {
+    const giveUp = member.replica.transferLeadership(target, () => {
       timer.cancel();
       done(true);
     });

@@ -62,7 +62,7 @@ test("a certificate user's write succeeds while auth is being enabled", async ()
   const root = member.store.auth.rootCaller;
   const putDuringEnable = async (side: object): Promise<string> => {
     member.apply(AuthField.DISABLE, new Uint8Array(0), root);
-    member.beforeApply = () => member.apply(AuthField.ENABLE, new Uint8Array(0), root);
+    member.fake.beforeApply = () => member.apply(AuthField.ENABLE, new Uint8Array(0), root);
     return (await member.call("/etcdserverpb.KV/Put", put, side)).errorText;
   };
   assert.equal(await putDuringEnable({ tlsCommonName: "root" }), "");
@@ -78,7 +78,7 @@ test("a certificate user's write succeeds while auth is being enabled", async ()
 
 test("Authenticate and a write with a new token wait for a read index", async () => {
   const member = memberWithRoot();
-  member.canReadNow = false;
+  member.fake.reads.canReadNow = false;
   const metadata = { token: `abc.${member.store.appliedIndex}` };
   let error: RequestError | null = null;
   member.afterReadIndex = (callback) => {
@@ -146,7 +146,7 @@ test("Authenticate returns a working token, and rejects the same requests as etc
 
 test("Authenticate verifies the password again if users changed concurrently", async () => {
   const member = memberWithRoot();
-  member.beforeApply = () => {
+  member.fake.beforeApply = () => {
     const request = {
       name: "root",
       hashedPassword: Buffer.from("hash(new)").toString("base64"),
@@ -174,16 +174,16 @@ test("user and role names are limited to the maximum key size of etcd's database
   assert.deepEqual(await add("é".repeat(16_384)), ["", ""]);
   const rejection = "etcdserver: request is too large";
   assert.deepEqual(await add(`${"é".repeat(16_384)}x`), [rejection, rejection]);
-  assert.equal(member.effects, 2);
+  assert.equal(member.fake.effects, 2);
 });
 
 test("passwords are hashed in the log, and in plaintext only while a 3.4 member must read them", async () => {
   const member = new ServedMemberAlone();
   const proposed: etcdserverpb.AuthUserAddRequest[] = [];
-  const { apply } = member;
-  member.apply = (field, request, caller) => {
+  const { apply } = member.fake;
+  member.fake.apply = (field, request, caller) => {
     if (field === AuthField.USER_ADD) proposed.push(etcdserverpb.decodeAuthUserAddRequest(request));
-    return apply.call(member, field, request, caller);
+    return apply.call(member.fake, field, request, caller);
   };
   const path = "/etcdserverpb.Auth/UserAdd";
   const add = (name: string, password: string, noPassword = false): Uint8Array =>

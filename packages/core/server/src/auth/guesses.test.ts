@@ -189,13 +189,13 @@ test("a busy member rejects a login with an error that Go's client retries", asy
     member.propose = (_field, _request, settled) => settled(new RequestError(code), null);
     assert.equal(await errorOfLogin(), errorTable.LoginBusy.text, code);
   }
-  member.canReadNow = false;
+  member.fake.reads.canReadNow = false;
   member.afterReadIndex = (callback) => callback(new RequestError("Timeout"));
   assert.equal(await errorOfLogin(), errorTable.LoginBusy.text, "a late read index");
-  Object.assign(member, { hasLeader: false });
+  member.fake.leadership.hasLeader = false;
   assert.equal(await errorOfLogin(), errorTable.Timeout.text, "no leader");
 
-  member.canReadNow = true;
+  member.fake.reads.canReadNow = true;
   occupySlots(site, login);
   while (passwords.queue.length < MAX_WAITING_PASSWORDS) login(site, "other");
   assert.equal(await errorOfLogin(), errorTable.LoginBusy.text, "a full queue");

@@ -12,7 +12,12 @@ const promotion = etcdserverpb.encodeMemberPromoteRequest({ ID: 7n });
 class Forwarding extends ServedMemberAlone {
   passed: string | null = null;
 
-  override async promote(_id?: bigint, credentials?: () => Promise<string>): Promise<[]> {
+  constructor(...options: ConstructorParameters<typeof ServedMemberAlone>) {
+    super(...options);
+    this.fake.promote = (_id, credentials) => this.#forward(credentials);
+  }
+
+  async #forward(credentials?: () => Promise<string>): Promise<[]> {
     this.passed = await credentials!();
     assert.equal(await credentials!(), this.passed, "all attempts use the same token");
     await checkPromotion(this, this.passed);

@@ -28,12 +28,14 @@ function make() {
     {
       headers: new ResponseHeaders({ clusterId: 1n, memberId: 1n }),
       redirects: { redirect: () => assert.fail("nothing is redirected") },
-      reads: { serve: (_request, { ended }) => ended(new RequestError("TooManyRequests")) },
+      replica: {
+        largeReads: { serve: (_request, { ended }) => ended(new RequestError("TooManyRequests")) },
+        maintenance: { whenCompacted: (revision, done) => void waiting.push({ revision, done }) },
+      },
       fail: assert.ifError,
-      appliedTerm: 1,
+      store: { appliedTerm: 1 },
       nowMs: 0,
       timing: { proposal: () => {} } as unknown as RequestTiming,
-      whenCompacted: (revision, done) => void waiting.push({ revision, done }),
     },
     {
       respondJoined: () => void told.push("responded"),

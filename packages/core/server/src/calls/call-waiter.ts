@@ -1,7 +1,7 @@
 /** Responds to a gRPC call with the outcome of its log entry. */
 
 import type { UnaryCall } from "@kvorum/http2";
-import type { LargeReads, Waiter } from "@kvorum/member";
+import type { LargeReads, Member, Waiter } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
 import type { ApplyOutcome } from "@kvorum/store";
 import type { RequestTiming } from "../metrics/request-timing.ts";
@@ -12,16 +12,14 @@ import type { ResponseHeaders } from "./response-header.ts";
 export interface RespondingMember {
   readonly headers: ResponseHeaders;
   readonly redirects: Pick<Redirects, "redirect">;
-  readonly reads: Pick<LargeReads, "serve">;
-  readonly appliedTerm: number;
+  readonly replica: {
+    readonly largeReads: Pick<LargeReads, "serve">;
+    readonly maintenance: Pick<Member["maintenance"], "whenCompacted">;
+  };
+  readonly store: { readonly appliedTerm: number };
   readonly timing: RequestTiming;
   /** The current monotonic time. */
   readonly nowMs: number;
-  /**
-   * Calls `done` once the compaction at `revision` has deleted the old revisions and committed
-   * those deletions to the backend.
-   */
-  whenCompacted(revision: number, done: () => void): void;
   /** Stops the member after an unexpected error. */
   fail(error: unknown): void;
 }
@@ -52,7 +50,9 @@ export class CallWaiter implements Waiter {
     // As in etcd, a physical compaction request waits even if its revision was already compacted.
     // It then waits until the earlier compaction has committed its deletions to the backend.
     if (compaction?.isPhysical === true && error?.code !== "FutureRev") {
-      this.#member.whenCompacted(compaction.revision, () => this.#respond(outcome));
+      this.#member.replica.maintenance.whenCompacted(compaction.revision, () =>
+        this.#respond(outcome),
+      );
     } else this.#respond(outcome);
   }
 
@@ -61,11 +61,12 @@ export class CallWaiter implements Waiter {
       this.failed(error ?? new RequestError("Stopped"));
       return;
     }
-    const { headers, appliedTerm, reads } = this.#member;
+    const { headers, replica, store } = this.#member;
+    const { appliedTerm } = store;
     if (response.deferred === undefined) {
       this.#call.respondJoined(headers.field(response.revision, appliedTerm), response.body);
     } else {
-      reads.serve(response.deferred, {
+      replica.largeReads.serve(response.deferred, {
         call: this.#call,
         header: (revision) => headers.field(revision, appliedTerm),
         // The reads were authorized together with the write.

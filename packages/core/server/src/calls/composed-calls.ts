@@ -13,17 +13,17 @@ import {
   RequestError,
 } from "@kvorum/proto";
 import { callerOf } from "../redirects/redirects.ts";
+import type { GrpcMember } from "./grpc-member.ts";
 import { OWN_LEASE_TTL_SECONDS } from "./limits.ts";
 import { LocalCallError } from "./local-call.ts";
 import { LocalCalls, type LocalCallsOptions } from "./local-calls.ts";
-import type { ServedMember } from "./served-member.ts";
 import { failCall, GatedRoutes } from "./unary.ts";
 
 export class ComposedCalls {
   readonly #routes: GrpcRoutes;
-  readonly #member: ServedMember;
+  readonly #member: GrpcMember;
 
-  constructor(routes: GrpcRoutes, member: ServedMember) {
+  constructor(routes: GrpcRoutes, member: GrpcMember) {
     this.#routes = routes;
     this.#member = member;
   }

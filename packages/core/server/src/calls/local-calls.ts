@@ -11,9 +11,9 @@ import type { CallContext, CancelReason, GrpcRoutes, Peer, Route } from "@kvorum
 import type { RecipeCalls, WatchStart } from "@kvorum/locks";
 import { errorTable, GrpcStatus, type Init, etcdserverpb as pb, RequestError } from "@kvorum/proto";
 import type { Waiter } from "../auth/callers.ts";
+import type { GrpcMember } from "./grpc-member.ts";
 import { INNER_RETRY_PAUSE_MS, REVOKE_ATTEMPTS } from "./limits.ts";
 import { LocalCall, LocalCallError, type LocalCallOrigin } from "./local-call.ts";
-import type { ServedMember } from "./served-member.ts";
 
 const KV = "/etcdserverpb.KV";
 /** The metadata that identifies the caller. */
@@ -26,7 +26,7 @@ export interface LocalCallsOptions {
   readonly isQueuing: boolean;
   /** Grants every permission to calls from the given peer. */
   readonly trust: (peer: Peer) => void;
-  readonly member: Pick<ServedMember, "callers" | "nowMs" | "retryTimers" | "withdrawals">;
+  readonly member: Pick<GrpcMember, "callers" | "nowMs" | "retryTimers" | "withdrawals">;
 }
 
 export class LocalCalls implements RecipeCalls {

@@ -8,8 +8,8 @@ import type { CallContext, GrpcRoutes, StreamCall, UnaryCall } from "@kvorum/htt
 import { DecodeError, GrpcStatus, RequestError } from "@kvorum/proto";
 import { StorageError } from "@kvorum/storage";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
+import type { GrpcMember } from "./grpc-member.ts";
 import { InnerCall } from "./local-calls.ts";
-import type { ServedMember } from "./served-member.ts";
 
 export interface Gate {
   readonly type: "unary" | "stream";
@@ -36,19 +36,15 @@ export const learnerStreamGate: Gate = { type: "stream", learner: true };
  * Returns the error that rejects the call, or null if it may proceed. Each call passes the gate
  * once.
  */
-export function gateError(
-  member: ServedMember,
-  call: CallContext,
-  gate: Gate,
-): RequestError | null {
+export function gateError(member: GrpcMember, call: CallContext, gate: Gate): RequestError | null {
   if (call instanceof InnerCall) return null;
-  if (member.isLearner && gate.learner !== true) {
+  if (member.replica.leadership.isLearner && gate.learner !== true) {
     const isAllowed = gate.learner === "system" && member.callers.isSystem(call);
     if (!isAllowed) return new RequestError("NotSupportedForLearner");
   }
   const rejection = member.clientRequests.count(gate.type, call.metadata("client-api-version"));
   if (rejection !== null) return rejection;
-  if (!member.expectsLeader && call.metadata("hasleader") === "true") {
+  if (!member.replica.leadership.expectsLeader && call.metadata("hasleader") === "true") {
     const isRetried = gate.type === "unary" || gate === resumableStreamGate;
     return new RequestError(
       isRetried && member.redirects.replacesNoLeader(call) ? "Redirected" : "NoLeader",
@@ -62,7 +58,7 @@ export function gateError(
 
 /** Returns a callback that fails the call if it receives an error or if `run` throws. */
 export function orFail(
-  member: ServedMember,
+  member: GrpcMember,
   call: UnaryCall | StreamCall,
   run: () => void,
 ): (error: RequestError | null) => void {
@@ -82,7 +78,7 @@ export function orFail(
  * valid only until `run` returns.
  */
 export function afterTokenApplied(
-  member: ServedMember,
+  member: GrpcMember,
   call: UnaryCall,
   bytes: Uint8Array,
   run: (bytes: Uint8Array, call: UnaryCall) => void,
@@ -101,7 +97,7 @@ export function afterTokenApplied(
 
 /** Like `afterTokenApplied`, for a call with a streaming response. */
 export function afterTokenAppliedStream(
-  member: ServedMember,
+  member: GrpcMember,
   call: StreamCall,
   bytes: Uint8Array,
   run: (bytes: Uint8Array) => void,
@@ -128,7 +124,7 @@ export function afterTokenAppliedStream(
  * alike.
  */
 export function failCall(
-  member: Pick<ServedMember, "fail" | "redirects">,
+  member: Pick<GrpcMember, "fail" | "redirects">,
   call: UnaryCall | StreamCall,
   error: unknown,
 ): void {
@@ -154,7 +150,7 @@ export function failCall(
  * on those calls.
  */
 export function failStream(
-  member: Pick<ServedMember, "fail" | "redirects">,
+  member: Pick<GrpcMember, "fail" | "redirects">,
   call: StreamCall,
   error: unknown,
 ): void {
@@ -169,11 +165,11 @@ export function failStream(
 /** Registers methods behind their gates. An exception in a handler becomes the call's status. */
 export class GatedRoutes {
   readonly #routes: GrpcRoutes;
-  readonly #member: ServedMember;
+  readonly #member: GrpcMember;
   readonly #prefix: string;
 
   /** @param service - the service's path. If it is omitted, method names are full paths. */
-  constructor(routes: GrpcRoutes, member: ServedMember, service?: string) {
+  constructor(routes: GrpcRoutes, member: GrpcMember, service?: string) {
     this.#routes = routes;
     this.#member = member;
     this.#prefix = service === undefined ? "" : `${service}/`;

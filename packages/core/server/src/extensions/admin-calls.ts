@@ -6,7 +6,7 @@
 
 import { bytesToUtf8, GrpcStatus, messageOf, utf8ToBytes } from "@kvorum/base";
 import type { GrpcRoutes } from "@kvorum/http2";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { GatedRoutes, learnerGate } from "../calls/unary.ts";
 
 /**
@@ -17,7 +17,7 @@ export type AdminCallHandler = (request: unknown, user: string | null) => object
 
 export function registerAdminCall(
   routes: GrpcRoutes,
-  member: ServedMember,
+  member: GrpcMember,
   { path, access }: { readonly path: string; readonly access: "root" | "user" },
   handler: AdminCallHandler,
 ): void {

@@ -24,6 +24,7 @@ import type { Counter, Gauge, Labelled, Logger, MetricsRegistry } from "@kvorum/
 import { ExtensionPeer } from "../auth/extension-peer.ts";
 import type { Identity, Principal } from "../auth/identity.ts";
 import type { Passwords } from "../auth/passwords.ts";
+import type { GrpcMember, MemberEnvironment } from "../calls/grpc-member.ts";
 import {
   LocalCall,
   LocalCallError,
@@ -38,7 +39,6 @@ import type { HttpExchange } from "../http/exchange.ts";
 import type { HealthCheck } from "../http/health.ts";
 import { plainError } from "../http/plain-response.ts";
 import type { RouteHandler, RouteTable } from "../http/route-table.ts";
-import type { GrpcMember, MemberEnvironment } from "../member/grpc-member.ts";
 import type { MemberTls } from "../tls/create-tls.ts";
 import { registerAdminCall } from "./admin-calls.ts";
 import { CallRequest } from "./call-request.ts";

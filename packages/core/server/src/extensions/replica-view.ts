@@ -15,9 +15,9 @@ import {
   type Identity,
 } from "../auth/identity.ts";
 import type { Passwords } from "../auth/passwords.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import type { RemoteSender } from "../calls/local-call.ts";
 import type { HttpExchange } from "../http/exchange.ts";
-import type { GrpcMember } from "../member/grpc-member.ts";
 import { Accounts } from "../v2/accounts.ts";
 import { type UserAccess, UserAccessCache } from "./user-access.ts";
 
@@ -83,7 +83,7 @@ export class ReplicaView {
    * with false if the member stops first.
    */
   logSynced(): Promise<boolean> {
-    return new Promise((resolve) => this.#member.disk.wal.synced.wait(resolve));
+    return new Promise((resolve) => this.#member.replica.disk.wal.synced.wait(resolve));
   }
   /** The settings that affect the result of applying an entry. An offline replay needs them. */
   get applySettings(): { readonly minLeaseTtlSeconds: number; readonly maxLearners: number } {
@@ -95,12 +95,12 @@ export class ReplicaView {
    * name starts with `tmp`.
    */
   get directories(): { readonly wal: string; readonly snap: string } {
-    const { walDirectory, snapDirectory } = this.#member.disk.directory;
+    const { walDirectory, snapDirectory } = this.#member.replica.disk.directory;
     return { wal: walDirectory, snap: snapDirectory };
   }
   /** The file system of `directories`, which may be in memory. */
   get fileSystem(): FileSystem {
-    return this.#member.disk.fileSystem;
+    return this.#member.replica.disk.fileSystem;
   }
   /**
    * Returns a monotonic time before which the cluster had committed none of the applied entries
@@ -225,7 +225,7 @@ export class ReplicaView {
    * for which the request then waits.
    */
   get expectsLeader(): boolean {
-    return this.#member.expectsLeader;
+    return this.#member.replica.leadership.expectsLeader;
   }
 
   /** Whether this member is cut off from the leader, or is far behind it. */
@@ -295,7 +295,7 @@ export class ReplicaView {
   }
 
   status(): MemberStatus {
-    return this.#member.status();
+    return this.#member.replica.status;
   }
 
   /** The size of the local database. `quotaBytes` is Infinity if the quota is disabled. */
@@ -316,7 +316,7 @@ export class ReplicaView {
   }
 
   members(): readonly etcdserverpb.Member[] {
-    return this.#member.members();
+    return this.#member.replica.membership.list();
   }
 
   /**
@@ -363,7 +363,8 @@ export class ReplicaView {
     const accounts = {
       auth: () => this.#member.store.auth,
       passwords: this.#passwords,
-      catchUp: async () => this.#member.expectsLeader && (await this.readIndex()),
+      catchUp: async () =>
+        this.#member.replica.leadership.expectsLeader && (await this.readIndex()),
       checkToken: async (token: string) => {
         const user = await this.#userOf({ metadata: [["token", token]] });
         return user instanceof RequestError ? user : null;
@@ -380,7 +381,9 @@ export class ReplicaView {
     const error = callers.isTokenPending(context) ? await this.readIndex() : null;
     store.auth.tokens.drop(withoutBearer(token));
     // After a crash, the member would replay a login that is not in the backend yet.
-    const failure = await new Promise((resolve) => this.#member.disk.backend.flush(resolve));
+    const failure = await new Promise((resolve) =>
+      this.#member.replica.disk.backend.flush(resolve),
+    );
     return failure === null ? error : new RequestError("Stopped");
   }
 

@@ -7,7 +7,7 @@
 import { KVORUM_VERSION } from "@kvorum/base";
 import { PeerRequestError, type PeerRequests } from "@kvorum/peer";
 import type { etcdserverpb } from "@kvorum/proto";
-import type { GrpcMember } from "../member/grpc-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { MAX_STATUS_SECTION_BYTES, STATUS_TIMEOUT_MS } from "./limits.ts";
 
 export interface PublishedStatus {
@@ -94,12 +94,12 @@ export class StatusExchange {
   }
 
   local(member: GrpcMember): PublishedStatus {
-    const { leaderId, term, committedIndex } = member.status();
+    const { leaderId, term, committedIndex } = member.replica.status;
     const { store } = member;
     const { lastEntry, learnerLagMs } = member.replica;
     return {
       id: member.id.toString(16),
-      version: member.versions.server,
+      version: member.replica.versions.server,
       kvorumVersion: KVORUM_VERSION,
       leaderId: leaderId.toString(16),
       // JSON cannot represent Infinity.
@@ -112,11 +112,13 @@ export class StatusExchange {
       compactRevision: store.compactRevision,
       dbSizeBytes: store.backend.sizeBytes,
       dbSizeInUseBytes: store.backend.sizeInUseBytes,
-      quotaBytes: member.quotaBackendBytes,
+      quotaBytes: member.replica.quotaBackendBytes,
       lastIndex: lastEntry.index,
       lastTerm: lastEntry.term,
       isDiskStalled: member.replica.isDiskStalled,
-      ...(member.isLearner && Number.isFinite(learnerLagMs) ? { learnerLagMs } : {}),
+      ...(member.replica.leadership.isLearner && Number.isFinite(learnerLagMs)
+        ? { learnerLagMs }
+        : {}),
       sections: this.isServing ? this.#readSections() : {},
     };
   }
@@ -127,8 +129,8 @@ export class StatusExchange {
    */
   cluster(local: GrpcMember, requests: Pick<PeerRequests, "status">): Promise<MemberReport[]> {
     return Promise.all(
-      local
-        .members()
+      local.replica.membership
+        .list()
         .map(async (member) =>
           member.ID === local.id
             ? { member, isLocal: true, state: "reported", status: this.local(local) }

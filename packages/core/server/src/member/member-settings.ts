@@ -1,9 +1,9 @@
 /** Extracts the member's settings from the server configuration. */
 
 import { type AutoCompactionPolicy, SERVER_VERSION } from "@kvorum/member";
+import type { MemberSettings } from "../calls/grpc-member.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import { parseCompactionRetention } from "../config/start-checks.ts";
-import type { MemberSettings } from "./grpc-member.ts";
 
 /** The settings that only the simulator overrides. */
 type SimulatorSetting =

@@ -2,8 +2,8 @@
 
 import { etcdserverpb } from "@kvorum/proto";
 import { roleNames } from "@kvorum/raft";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import type { AlarmKind, MemberProbe, RaftProgress, RaftStatus } from "../http/member-probe.ts";
-import type { GrpcMember } from "./grpc-member.ts";
 
 const alarmKinds: { readonly [alarm: number]: AlarmKind } = {
   [etcdserverpb.AlarmType.NOSPACE]: "NOSPACE",
@@ -20,13 +20,14 @@ export function memberProbe(member: GrpcMember): MemberProbe {
     keysOnly: true,
   };
   return {
-    serverVersion: member.versions.server,
-    clusterVersion: () => member.versions.cluster,
-    storageVersion: () => member.versions.storage || null,
+    serverVersion: member.replica.versions.server,
+    clusterVersion: () => member.replica.versions.cluster,
+    storageVersion: () => member.replica.versions.storage || null,
     alarms: () => store.alarms.list(0).map(({ alarm }) => alarmKinds[alarm] ?? "UNKNOWN"),
-    hasLeader: () => member.expectsLeader,
+    hasLeader: () => member.replica.leadership.expectsLeader,
     // A joining member does not know its role until it has applied the entry that added it.
-    isLearner: () => member.isLearner || store.members.get(member.id) === undefined,
+    isLearner: () =>
+      member.replica.leadership.isLearner || store.members.get(member.id) === undefined,
     isDiskStalled: () => member.replica.isDiskStalled,
     isAuthEnabled: () => store.auth.isEnabled,
     read: (consistency) =>
@@ -35,7 +36,7 @@ export function memberProbe(member: GrpcMember): MemberProbe {
           store.range(request);
           resolve();
         };
-        if (consistency === "serializable" || member.canReadNow) {
+        if (consistency === "serializable" || member.replica.reads.canReadNow) {
           read();
           return;
         }
@@ -49,7 +50,7 @@ export function memberProbe(member: GrpcMember): MemberProbe {
 }
 
 function raftStatus(member: GrpcMember): RaftStatus {
-  const { hardState, softState, applied, leadTransferee, progress } = member.raftStatus();
+  const { hardState, softState, applied, leadTransferee, progress } = member.replica.raftStatus();
   const progressNames = {
     probe: "StateProbe",
     replicate: "StateReplicate",

@@ -18,7 +18,7 @@ import { MAX_BBOLT_KEY_BYTES } from "@kvorum/storage";
 import { AuthField } from "@kvorum/store";
 import type { Passwords } from "../auth/passwords.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { failCall, GatedRoutes, orFail } from "../calls/unary.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import { fitsRole } from "./role-size.ts";
@@ -38,7 +38,7 @@ export interface AuthServiceOptions {
 
 export function registerAuth(
   routes: GrpcRoutes,
-  member: ServedMember,
+  member: GrpcMember,
   options: AuthServiceOptions,
 ): void {
   const gated = new GatedRoutes(routes, member, service);
@@ -112,7 +112,7 @@ export function registerAuth(
     const caller = member.callers.of(call);
     // An etcd 3.4 member panics on this entry. Until the cluster version is decided, any member
     // may run that release.
-    const { cluster } = member.versions;
+    const { cluster } = member.replica.versions;
     if (cluster === null || speaks34(cluster)) readAuthStatus(member, call);
     else member.proposeCall(AuthField.STATUS, bytes, call, caller);
   });
@@ -133,7 +133,7 @@ export function registerAuth(
     member.callers.admin(call);
     settle(member, call, passwords.hash(password, call, stored && bytesToUtf8(stored)), (hash) =>
       propose({
-        password: speaks34(member.versions.cluster) ? password : "",
+        password: speaks34(member.replica.versions.cluster) ? password : "",
         hashedPassword: Buffer.from(hash).toString("base64"),
       }),
     );
@@ -179,7 +179,7 @@ export function registerAuth(
     // The stored password must reflect all changes made before the call.
     const checkWhenCurrent = (): void =>
       member.afterReadIndex((error) => orFail(member, call, () => check(error))(null), call);
-    if (member.canReadNow) check();
+    if (member.replica.reads.canReadNow) check();
     else if (!isLocal(member, call)) checkWhenCurrent();
     // A member that is behind waits only once. Applying the login's entry also reveals such changes.
     else if (!member.redirects.takes(call, "login"))
@@ -188,7 +188,7 @@ export function registerAuth(
 }
 
 /** Serves AuthStatus as a linearizable read, without a log entry. */
-function readAuthStatus(member: ServedMember, call: UnaryCall): void {
+function readAuthStatus(member: GrpcMember, call: UnaryCall): void {
   member.afterReadIndex((error) => {
     if (error !== null) {
       failCall(member, call, error);
@@ -196,7 +196,7 @@ function readAuthStatus(member: ServedMember, call: UnaryCall): void {
     }
     const { auth, revision } = member.store;
     call.respondJoined(
-      member.headers.field(revision, member.appliedTerm),
+      member.headers.field(revision, member.store.appliedTerm),
       etcdserverpb.encodeAuthStatusResponse({
         enabled: auth.isEnabled,
         authRevision: auth.revision,
@@ -220,7 +220,7 @@ function checkName({ name }: { readonly name: string }): void {
  * @param recheck - if given, it is called instead of rejecting the credentials.
  */
 function authenticate(
-  member: ServedMember,
+  member: GrpcMember,
   request: etcdserverpb.AuthenticateRequest,
   call: UnaryCall,
   options: AuthServiceOptions,
@@ -282,7 +282,7 @@ function authenticate(
           if (error !== null) throw loginError(member, call, error);
           if (!call.isOpen) return;
           if (auth.revision === revision) {
-            const header = member.headers.field(response.revision, member.appliedTerm);
+            const header = member.headers.field(response.revision, member.store.appliedTerm);
             const signed = options.tokens?.issue(name, revision, isRenewal);
             const body =
               signed === undefined
@@ -304,14 +304,15 @@ function authenticate(
  * Replaces the errors of a busy member, after which Go's client would close its watches. A timeout
  * stays as in etcd for other clients, which retry it, and on a member that has no leader.
  */
-function loginError(member: ServedMember, call: UnaryCall, error: RequestError): RequestError {
+function loginError(member: GrpcMember, call: UnaryCall, error: RequestError): RequestError {
   const { code } = error;
   const isRejected = code === "TooManyRequests" || code === "ProposalDropped";
-  const isLate = code.startsWith("Timeout") && member.hasLeader && isGoClient(call);
+  const isLate =
+    code.startsWith("Timeout") && member.replica.leadership.hasLeader && isGoClient(call);
   return isRejected || isLate ? new RequestError("LoginBusy") : error;
 }
 
-function isLocal(member: ServedMember, login: UnaryCall): boolean {
+function isLocal(member: GrpcMember, login: UnaryCall): boolean {
   return member.redirects.actionFor(login, "login").isLocal === true;
 }
 
@@ -319,13 +320,13 @@ function isLocal(member: ServedMember, login: UnaryCall): boolean {
  * Go's client logs in again before each stream, and a member that is behind would need seconds to
  * apply a new token. It responds with the caller's valid token instead, which grants nothing new.
  */
-function returnsCurrentToken(member: ServedMember, call: UnaryCall): boolean {
+function returnsCurrentToken(member: GrpcMember, call: UnaryCall): boolean {
   const { store, callers, headers } = member;
   const token = call.metadata("token") ?? "";
   if (!isLocal(member, call) || !isGoClient(call) || !isRenewedToken(token)) return false;
   if (callers.of(call)?.authRevision !== store.auth.revision) return false;
   call.respondJoined(
-    headers.field(store.revision, member.appliedTerm),
+    headers.field(store.revision, member.store.appliedTerm),
     etcdserverpb.encodeAuthenticateResponse({ token }),
   );
   return true;
@@ -333,7 +334,7 @@ function returnsCurrentToken(member: ServedMember, call: UnaryCall): boolean {
 
 /** Passes the result of `work` to `then`. A rejection or exception fails the call. */
 function settle<Result>(
-  member: ServedMember,
+  member: GrpcMember,
   call: UnaryCall,
   work: Promise<Result | null>,
   then: (result: Result) => void,

@@ -121,7 +121,7 @@ class Fixture {
       return token;
     };
     const expired = login("root");
-    member.nowMs += 300_000;
+    member.fake.nowMs += 300_000;
     const changed = login("changed");
     const deleted = login("deleted");
     this.#auth(
@@ -596,11 +596,11 @@ test("every RPC authorizes every caller as the oracle predicts", async (t) => {
         const { title: who, identity, side } = environment.principals[p]!;
         const { revision, auth: before } = member.store;
         const stateBefore = [revision, before.revision, before.isEnabled].join();
-        const effectsBefore = member.effects;
-        if (hasChanged) member.beforeApply = () => environment.change();
+        const effectsBefore = member.fake.effects;
+        if (hasChanged) member.fake.beforeApply = () => environment.change();
         const record = await member.call(path, request, side);
-        const isApplied = member.beforeApply === null;
-        member.beforeApply = null;
+        const isApplied = member.fake.beforeApply === null;
+        member.fake.beforeApply = null;
         const expected = expectedRejection(users, identity, need, hasChanged);
         const actual = rejectionOf(path, need, record);
         count++;
@@ -611,7 +611,7 @@ test("every RPC authorizes every caller as the oracle predicts", async (t) => {
           const { store } = member;
           const stateAfter = [store.revision, store.auth.revision, store.auth.isEnabled].join();
           assert.equal(stateAfter, stateBefore, `${what} changed something`);
-          assert.equal(member.effects, effectsBefore, `${what} had an effect`);
+          assert.equal(member.fake.effects, effectsBefore, `${what} had an effect`);
         }
         if (actual === null) {
           if (path.startsWith(auth) || path.endsWith("/Alarm")) environment = new Fixture();

@@ -17,7 +17,7 @@ import {
   UrlError,
 } from "@kvorum/store";
 import { promotionCredentials } from "../auth/promotion-credentials.ts";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { failCall, GatedRoutes, orFail } from "../calls/unary.ts";
 import type { AuthServiceOptions } from "./auth.ts";
 
@@ -30,33 +30,33 @@ type Change = Pick<raftpb.ConfChange, "type" | "nodeId" | "context">;
 
 export function registerCluster(
   routes: GrpcRoutes,
-  member: ServedMember,
+  member: GrpcMember,
   { tokenPrefix }: Pick<AuthServiceOptions, "tokenPrefix">,
 ): void {
   const gated = new GatedRoutes(routes, member, service);
   /** Cluster responses carry no revision. */
-  const header = (): Uint8Array => member.headers.field(0, member.appliedTerm);
-  const list = (): etcdserverpb.Member[] => [...member.members()];
+  const header = (): Uint8Array => member.headers.field(0, member.store.appliedTerm);
+  const list = (): etcdserverpb.Member[] => [...member.replica.membership.list()];
 
   /**
    * Proposes a change and responds once it is applied. There is no timeout, but the caller can
    * cancel the wait.
    */
   const propose = (change: Change, call: UnaryCall, respond: () => Uint8Array): void => {
-    const abort = member.proposeChange(change, (error) => {
+    const abort = member.replica.membership.propose(change, (error) => {
       if (error === null) call.respondJoined(header(), respond());
       else failCall(member, call, error);
     });
     call.onCancel(abort);
-    if (!member.hasLeader) call.markDeferred?.();
+    if (!member.replica.leadership.hasLeader) call.markDeferred?.();
   };
 
   gated.unary("MemberAdd", etcdserverpb.decodeMemberAddRequest, (request, call) => {
     const { isLearner } = request;
     const peerUrls = checkedUrls(request.peerURLs);
     member.callers.admin(call);
-    if (member.isReconfigurationStrict) {
-      reject(checkAddMember(member.reconfigurationView(), { isLearner }));
+    if (member.replica.membership.isStrict) {
+      reject(checkAddMember(member.replica.membership.view(), { isLearner }));
     }
     const id = deriveMemberId({ peerUrls, addedUnixSeconds: member.wallMs / 1000 }, (bytes) =>
       createHash("sha1").update(bytes).digest(),
@@ -78,8 +78,8 @@ export function registerCluster(
   gated.unary("MemberRemove", etcdserverpb.decodeMemberRemoveRequest, (request, call) => {
     member.callers.admin(call);
     reject(
-      member.isReconfigurationStrict
-        ? checkRemoveMember(member.reconfigurationView(), request.ID)
+      member.replica.membership.isStrict
+        ? checkRemoveMember(member.replica.membership.view(), request.ID)
         : checkLastVoter(member.store.members.list, request.ID),
     );
     const change = { type: ConfChangeRemoveNode, nodeId: request.ID, context: null };
@@ -105,7 +105,7 @@ export function registerCluster(
 
   gated.unary("MemberPromote", etcdserverpb.decodeMemberPromoteRequest, (request, call) => {
     member.callers.admin(call);
-    member
+    member.replica
       .promote(request.ID, promotionCredentials(member, call, tokenPrefix))
       .then((members) =>
         call.respondJoined(
@@ -120,7 +120,7 @@ export function registerCluster(
     member.callers.known(call);
     const respond = (): void =>
       call.respondJoined(header(), etcdserverpb.encodeMemberListResponse({ members: list() }));
-    if (!request.linearizable || member.canReadNow) {
+    if (!request.linearizable || member.replica.reads.canReadNow) {
       respond();
       return;
     }

@@ -8,18 +8,18 @@ import { formatVersion, isOneMinorBelow, type MinorVersion, parseVersion } from 
 import type { GrpcRoutes, UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, membershippb, RequestError } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { failCall, GatedRoutes } from "../calls/unary.ts";
 
-export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): void {
+export function registerDowngrade(routes: GrpcRoutes, member: GrpcMember): void {
   const gated = new GatedRoutes(routes, member, "/etcdserverpb.Maintenance");
   const { VALIDATE, ENABLE, CANCEL } = etcdserverpb.DowngradeAction;
 
   const respond = (call: UnaryCall): void => {
-    const cluster = parseVersion(member.versions.cluster ?? "");
+    const cluster = parseVersion(member.replica.versions.cluster ?? "");
     const version = cluster === null ? "" : `${cluster.major}.${cluster.minor}`;
     call.respondJoined(
-      member.headers.field(member.store.revision, member.appliedTerm),
+      member.headers.field(member.store.revision, member.store.appliedTerm),
       etcdserverpb.encodeDowngradeResponse({ version }),
     );
   };

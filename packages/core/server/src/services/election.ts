@@ -4,17 +4,17 @@ import type { GrpcRoutes, StreamCall } from "@kvorum/http2";
 import { campaign, currentLeader, observeLeaders, proclaim, resign } from "@kvorum/locks";
 import { v3electionpb as pb, RequestError } from "@kvorum/proto";
 import { type ComposedCalls, withLease } from "../calls/composed-calls.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import type { LeaderMonitor } from "../calls/leader-monitor.ts";
 import type { LocalCalls } from "../calls/local-calls.ts";
 import type { LongLivedStreams } from "../calls/long-lived-streams.ts";
-import type { ServedMember } from "../calls/served-member.ts";
 import { afterTokenAppliedStream, GatedRoutes, streamGate } from "../calls/unary.ts";
 
 const service = "/v3electionpb.Election";
 
 export function registerElection(
   routes: GrpcRoutes,
-  member: ServedMember,
+  member: GrpcMember,
   {
     composed,
     leaderMonitor,

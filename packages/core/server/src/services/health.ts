@@ -13,8 +13,8 @@
 import { bytesToUtf8 } from "@kvorum/base";
 import type { GrpcRoutes, StreamCall } from "@kvorum/http2";
 import { Reader, RequestError } from "@kvorum/proto";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import type { LongLivedStreams } from "../calls/long-lived-streams.ts";
-import type { ServedMember } from "../calls/served-member.ts";
 import { GatedRoutes, streamGate } from "../calls/unary.ts";
 
 const service = "/grpc.health.v1.Health";
@@ -62,7 +62,7 @@ export class HealthState {
 
 export function registerHealth(
   routes: GrpcRoutes,
-  member: ServedMember,
+  member: GrpcMember,
   { health, longLived }: { readonly health: HealthState; readonly longLived: LongLivedStreams },
 ): void {
   const gated = new GatedRoutes(routes, member, service);

@@ -2,9 +2,9 @@
 
 import { GrpcRoutes } from "@kvorum/http2";
 import { ComposedCalls } from "../calls/composed-calls.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { LeaderMonitor } from "../calls/leader-monitor.ts";
 import { LongLivedStreams } from "../calls/long-lived-streams.ts";
-import type { ServedMember } from "../calls/served-member.ts";
 import { type AuthServiceOptions, registerAuth } from "./auth.ts";
 import { registerCluster } from "./cluster.ts";
 import { registerDowngrade } from "./downgrade.ts";
@@ -36,12 +36,16 @@ export interface Services {
   stop(): void;
 }
 
-export function createServices(member: ServedMember, options: ServiceOptions): Services {
+export function createServices(member: GrpcMember, options: ServiceOptions): Services {
   const routes = new GrpcRoutes();
   registerKv(routes, member, options.runSliced);
   const contact = {
     get hasLeader() {
-      return member.hasLeader && member.expectsLeader && !member.redirects.isCutOff;
+      return (
+        member.replica.leadership.hasLeader &&
+        member.replica.leadership.expectsLeader &&
+        !member.redirects.isCutOff
+      );
     },
   };
   const leaderMonitor = new LeaderMonitor(contact, {

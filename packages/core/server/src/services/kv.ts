@@ -16,7 +16,7 @@ import {
   RequestField,
   txnCost,
 } from "@kvorum/store";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import {
   afterTokenApplied,
   failCall,
@@ -36,7 +36,7 @@ import { proposeTxn } from "./write-txn.ts";
 
 const service = "/etcdserverpb.KV";
 
-export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: RunSliced): void {
+export function registerKv(routes: GrpcRoutes, member: GrpcMember, runSliced: RunSliced): void {
   const gated = new GatedRoutes(routes, member, service);
   registerRange(routes, member);
   registerPut(routes, member);
@@ -49,7 +49,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
 /** A large read is sent in parts, of which a transport buffers about this much. */
 const LARGE_READ_BUFFER_BYTES = 1 << 20;
 
-function registerRange(routes: GrpcRoutes, member: ServedMember): void {
+function registerRange(routes: GrpcRoutes, member: GrpcMember): void {
   const { store, headers } = member;
 
   /**
@@ -78,10 +78,13 @@ function registerRange(routes: GrpcRoutes, member: ServedMember): void {
       if (call.defersResponse?.(sizeBytes, rangeRetry(request, call, sinceMs))) return;
       if (response === null) {
         const kept = { ...request, key: request.key.slice(), rangeEnd: request.rangeEnd.slice() };
-        member.reads.serve(kept, largeReadCaller(member, call, call, rangeTimer(sinceMs, startMs)));
+        member.replica.largeReads.serve(
+          kept,
+          largeReadCaller(member, call, call, rangeTimer(sinceMs, startMs)),
+        );
         return;
       }
-      call.respondJoined(headers.field(response.revision, member.appliedTerm), response.body);
+      call.respondJoined(headers.field(response.revision, member.store.appliedTerm), response.body);
       member.timing.rangeHeld(timeRange(true, sinceMs, startMs));
     } catch (error) {
       failCall(member, call, error);
@@ -108,7 +111,7 @@ function registerRange(routes: GrpcRoutes, member: ServedMember): void {
         return;
       }
       const sinceMs = member.nowMs;
-      if (request.serializable || member.canReadNow) {
+      if (request.serializable || member.replica.reads.canReadNow) {
         respondToRange(request, call, sinceMs);
         return;
       }
@@ -131,7 +134,7 @@ function registerRange(routes: GrpcRoutes, member: ServedMember): void {
   });
 }
 
-function registerPut(routes: GrpcRoutes, member: ServedMember): void {
+function registerPut(routes: GrpcRoutes, member: GrpcMember): void {
   const puts = new PutAdmission();
   const proposePut = (bytes: Uint8Array, call: UnaryCall): void => {
     // Validate the encoded request, because a put is never decoded into an object.
@@ -151,14 +154,14 @@ function registerPut(routes: GrpcRoutes, member: ServedMember): void {
   });
 }
 
-function registerDeleteRange(gated: GatedRoutes, member: ServedMember): void {
+function registerDeleteRange(gated: GatedRoutes, member: GrpcMember): void {
   gated.unary("DeleteRange", etcdserverpb.decodeDeleteRangeRequest, (request, call, bytes) => {
     checkDeleteRange(request);
     member.proposeCall(RequestField.DELETE_RANGE, bytes, call, member.callers.of(call));
   });
 }
 
-function registerTxn(gated: GatedRoutes, member: ServedMember, runSliced: RunSliced): void {
+function registerTxn(gated: GatedRoutes, member: GrpcMember, runSliced: RunSliced): void {
   const { store, headers } = member;
   const timeTxn = (isSuccess: boolean, sinceMs: number): void =>
     member.timing.readOnlyTxn(isSuccess, member.nowMs - sinceMs);
@@ -181,12 +184,12 @@ function registerTxn(gated: GatedRoutes, member: ServedMember, runSliced: RunSli
       if (call.defersResponse?.(sizeBytes, respondToTxn.bind(null, request, call, bytes, sinceMs)))
         return;
       if (small !== null) {
-        call.respondJoined(headers.field(small.revision, member.appliedTerm), small.body);
+        call.respondJoined(headers.field(small.revision, member.store.appliedTerm), small.body);
         timeTxn(true, sinceMs);
         return;
       }
       const kept = etcdserverpb.decodeTxnRequest(bytes.slice());
-      member.reads.serve(
+      member.replica.largeReads.serve(
         kept,
         largeReadCaller(member, call, call, (isSuccess) => timeTxn(isSuccess, sinceMs)),
       );
@@ -198,13 +201,13 @@ function registerTxn(gated: GatedRoutes, member: ServedMember, runSliced: RunSli
 
   gated.unary("Txn", etcdserverpb.decodeTxnRequest, (request, call, bytes) => {
     if (!member.admitWrite(txnCost(request))) throw new RequestError("NoSpace");
-    checkTxn(request, { maxTxnOps: member.maxTxnOps });
+    checkTxn(request, { maxTxnOps: member.settings.maxTxnOps });
     if (!isReadOnlyTxn(request)) {
       proposeTxn(member, runSliced, request, call, bytes);
       return;
     }
     const sinceMs = member.nowMs;
-    if (isSerializableTxn(request) || member.canReadNow) {
+    if (isSerializableTxn(request) || member.replica.reads.canReadNow) {
       respondToTxn(request, call, bytes, sinceMs);
       return;
     }
@@ -223,7 +226,7 @@ function registerTxn(gated: GatedRoutes, member: ServedMember, runSliced: RunSli
   });
 }
 
-function registerCompact(gated: GatedRoutes, member: ServedMember): void {
+function registerCompact(gated: GatedRoutes, member: GrpcMember): void {
   gated.unary(
     "Compact",
     etcdserverpb.decodeCompactionRequest,
@@ -233,12 +236,15 @@ function registerCompact(gated: GatedRoutes, member: ServedMember): void {
   );
 }
 
-function registerRangeStream(gated: GatedRoutes, member: ServedMember, runSliced: RunSliced): void {
+function registerRangeStream(gated: GatedRoutes, member: GrpcMember, runSliced: RunSliced): void {
   gated.serverStream("RangeStream", streamGate, (bytes, call) => {
     const request = etcdserverpb.decodeRangeRequest(bytes.slice());
     checkRange(request);
     const start = orFail(member, call, () => streamRange(member, request, call, runSliced));
-    if (member.canReadNow || (request.serializable && !member.callers.isTokenPending(call)))
+    if (
+      member.replica.reads.canReadNow ||
+      (request.serializable && !member.callers.isTokenPending(call))
+    )
       start(null);
     else member.afterReadIndex(start);
   });

@@ -3,7 +3,7 @@
 import type { StreamCall, UnaryCall } from "@kvorum/http2";
 import type { ChunkedCall, LargeReadCaller } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { failCall } from "../calls/unary.ts";
 
 /**
@@ -12,7 +12,7 @@ import { failCall } from "../calls/unary.ts";
  * @param output - receives the response. For a unary call, this is the call itself.
  */
 export function largeReadCaller(
-  member: ServedMember,
+  member: GrpcMember,
   call: UnaryCall | StreamCall,
   output: ChunkedCall,
   ended?: (isSuccess: boolean) => void,
@@ -22,7 +22,7 @@ export function largeReadCaller(
   const isAuthenticated = member.callers.of(call) !== null;
   return {
     call: output,
-    header: (revision) => member.headers.field(revision, member.appliedTerm),
+    header: (revision) => member.headers.field(revision, member.store.appliedTerm),
     checkAgain: () => {
       // The permission may have been revoked since it was checked.
       if (isAuthenticated && auth.revision !== authRevision) {

@@ -19,7 +19,7 @@ function open({ isBatching = true, othersCount = 0, metadata = {} } = {}) {
   };
   const started = new Map<number, { isWanted(): boolean; settle(result: number | Error): void }>();
   const member = new ServedMemberAlone();
-  Object.assign(member.leases, {
+  Object.assign(member.fake.leases, {
     isBatching,
     renewNow: () => state.localTtl,
     renew: (id: bigint, isWanted: () => boolean) =>

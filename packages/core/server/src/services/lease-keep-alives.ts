@@ -9,7 +9,7 @@
 import { EMPTY_BYTES } from "@kvorum/base";
 import type { StreamCall } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { failStream } from "../calls/unary.ts";
 
 /**
@@ -33,7 +33,7 @@ interface Renewal {
 }
 
 export class LeaseKeepAlives {
-  readonly #member: ServedMember;
+  readonly #member: GrpcMember;
   readonly #call: StreamCall;
   readonly #queued: Uint8Array[] = [];
   /** A linked list of the renewals whose responses have not been sent, in request order. */
@@ -50,7 +50,7 @@ export class LeaseKeepAlives {
   #isHalfClosed = false;
 
   /** @param total - counts the renewals in flight on all of the member's streams. */
-  constructor(member: ServedMember, call: StreamCall, total: { count: number }) {
+  constructor(member: GrpcMember, call: StreamCall, total: { count: number }) {
     this.#total = total;
     this.#member = member;
     this.#call = call;
@@ -74,7 +74,7 @@ export class LeaseKeepAlives {
 
   get #hasCapacity(): boolean {
     if (this.#isAwaitingToken) return false;
-    if (!this.#member.leases.isBatching) return this.#count < MAX_UNBATCHED_RENEWALS;
+    if (!this.#member.replica.leases.isBatching) return this.#count < MAX_UNBATCHED_RENEWALS;
     const isMemberFull = this.#total.count >= MAX_MEMBER_RENEWALS;
     return this.#count < (isMemberFull ? MIN_STREAM_RENEWALS : MAX_STREAM_RENEWALS);
   }
@@ -129,13 +129,14 @@ export class LeaseKeepAlives {
   }
 
   #renew(bytes: Uint8Array): void {
-    const { store, callers, headers, appliedTerm, leases } = this.#member;
+    const { store, callers, headers, replica } = this.#member;
+    const { leases } = replica;
     try {
       const { ID } = etcdserverpb.decodeLeaseKeepAliveRequest(bytes);
       const caller = callers.known(this.#call);
       if (caller !== null) store.auth.checkLeaseKeys(caller, ID, "write");
       // The revision is sampled before the renewal.
-      const header = headers.field(store.revision, appliedTerm);
+      const header = headers.field(store.revision, store.appliedTerm);
       const TTL = this.#count === 0 ? leases.renewNow(ID) : null;
       if (TTL !== null) {
         this.#respond(ID, TTL, header);

@@ -42,7 +42,10 @@ class Site {
           this.step = () => false;
         };
       },
-      leaderMonitor: new LeaderMonitor(this.member, { timers: new FakeTime(), intervalMs: 1000 }),
+      leaderMonitor: new LeaderMonitor(this.member.replica.leadership, {
+        timers: new FakeTime(),
+        intervalMs: 1000,
+      }),
       longLived: new LongLivedStreams(new FakeTime()),
     });
     for (let i = 1; i <= leasesCount; i++) this.grant(BigInt(i), 100_000 - i);

@@ -10,7 +10,8 @@ const lookUp = (member: ServedMemberAlone, ID: bigint) =>
   member.call(`${SERVICE}/LeaseTimeToLive`, pb.encodeLeaseTimeToLiveRequest({ ID }));
 
 test("a grant keeps the client's ID and TTL, and gets an ID if it has none", async () => {
-  const member = Object.assign(new ServedMemberAlone(), { nextLeaseId: () => 9n });
+  const member = new ServedMemberAlone();
+  member.fake.nextLeaseId = () => 9n;
   for (const [requested, expected] of [
     [7n, 7n],
     [0n, 9n],
@@ -30,7 +31,7 @@ test("a grant fails if the quota or the heap is full", async () => {
     const member = new ServedMemberAlone();
     Object.assign(member, full);
     assert.deepEqual(
-      [(await grant(member, 1n)).errorText, member.effects],
+      [(await grant(member, 1n)).errorText, member.fake.effects],
       [errorTable[code].text, 0],
     );
   }
@@ -39,7 +40,7 @@ test("a grant fails if the quota or the heap is full", async () => {
 test("a lookup reports TTL -1 for an unknown lease, and not after another error", async () => {
   const member = new ServedMemberAlone();
   const failWith = (error: RequestError) => {
-    member.leases.timeToLive = () => Promise.reject(error);
+    member.fake.leases.timeToLive = () => Promise.reject(error);
     return lookUp(member, 1n);
   };
   const { messages } = await failWith(new RequestError("LeaseNotFound"));
@@ -48,9 +49,8 @@ test("a lookup reports TTL -1 for an unknown lease, and not after another error"
 });
 
 test("a learner rejects a keep-alive stream", async () => {
-  const member = Object.assign<ServedMemberAlone, object>(new ServedMemberAlone(), {
-    isLearner: true,
-  });
+  const member = new ServedMemberAlone();
+  member.fake.leadership.isLearner = true;
   const { errorText } = await member.call(`${SERVICE}/LeaseKeepAlive`, new Uint8Array());
   assert.equal(errorText, errorTable.NotSupportedForLearner.text);
 });
@@ -59,7 +59,7 @@ test("a lookup is wanted and can be redirected until it finishes", async (t) => 
   const member = new ServedMemberAlone();
   const track = t.mock.method(member.redirects, "track").mock;
   const untrack = t.mock.method(member.redirects, "untrack").mock;
-  member.leases.timeToLive = (_, isWanted) =>
+  member.fake.leases.timeToLive = (_, isWanted) =>
     Promise.reject(new RequestError(isWanted() ? "LeaseNotFound" : "Canceled"));
   assert.equal((await lookUp(member, 1n)).errorText, "");
   assert.deepEqual(
@@ -72,7 +72,7 @@ test("a lookup is wanted and can be redirected until it finishes", async (t) => 
 
 test("the list of leases includes every grant that was committed before the call", async () => {
   const member = new ServedMemberAlone();
-  member.canReadNow = false;
+  member.fake.reads.canReadNow = false;
   member.afterReadIndex = (callback) => void grant(member, 7n).then(() => callback(null));
   const { messages } = await member.call(`${SERVICE}/LeaseLeases`, new Uint8Array());
   assert.deepEqual(pb.decodeLeaseLeasesResponse(messages[0]!).leases, [{ ID: 7n }]);

@@ -10,9 +10,9 @@ import {
   RequestField,
   visitPackedKeys,
 } from "@kvorum/store";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import type { LeaderMonitor } from "../calls/leader-monitor.ts";
 import type { LongLivedStreams } from "../calls/long-lived-streams.ts";
-import type { ServedMember } from "../calls/served-member.ts";
 import { failCall, GatedRoutes, gateError, orFail, resumableStreamGate } from "../calls/unary.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import { isLeaseNotFound, LeaseKeepAlives } from "./lease-keep-alives.ts";
@@ -30,7 +30,7 @@ export interface LeaseServiceOptions {
 
 export function registerLease(
   routes: GrpcRoutes,
-  member: ServedMember,
+  member: GrpcMember,
   options: LeaseServiceOptions,
 ): void {
   const gated = new GatedRoutes(routes, member, service);
@@ -49,7 +49,7 @@ export function registerLease(
     if (!member.admitWrite(leaseGrantCost)) throw new RequestError("NoSpace");
     if (!member.heap.admits("data", HEAP_COSTS.lease)) throw new RequestError("MemoryExhausted");
     // Choose the ID before proposing, so that all members grant the same one.
-    const entry = request.ID === 0n ? withLeaseId(bytes, member.nextLeaseId()) : bytes;
+    const entry = request.ID === 0n ? withLeaseId(bytes, member.replica.nextLeaseId()) : bytes;
     member.proposeCall(RequestField.LEASE_GRANT, entry, call, member.callers.known(call));
   });
 
@@ -87,13 +87,13 @@ export function registerLease(
         response: Parameters<typeof etcdserverpb.encodeLeaseTimeToLiveResponse>[0],
         packedKeys = EMPTY_BYTES,
       ): void => {
-        const header = headers.field(store.revision, member.appliedTerm);
+        const header = headers.field(store.revision, member.store.appliedTerm);
         const fields = etcdserverpb.encodeLeaseTimeToLiveResponse(response);
         const message = { head: concatBytes([header, fields]), body: packedKeys };
         respondInChunks(call, message, { runSliced: options.runSliced, failed: fail });
       };
       member.redirects.track(call, { kind: "lease lookup" });
-      member.leases
+      member.replica.leases
         .timeToLive({ id: ID, keys }, () => call.isOpen)
         .finally(() => member.redirects.untrack(call))
         .then(
@@ -133,7 +133,7 @@ export function registerLease(
 
   gated.unary("LeaseLeases", etcdserverpb.decodeLeaseLeasesRequest, (_request, call) => {
     const respond = orFail(member, call, () => respondWithLeases(call));
-    if (member.canReadNow) respond(null);
+    if (member.replica.reads.canReadNow) respond(null);
     else member.afterReadIndex(respond, call, EMPTY_BYTES);
   });
 }
@@ -144,10 +144,10 @@ type LongMessage = Parameters<typeof respondInChunks>[1];
  * Builds the LeaseLeases response incrementally. The response reflects the state at the time of the
  * generator's first step.
  */
-function* listLeases(member: ServedMember, caller: Caller | null): Generator<void, LongMessage> {
+function* listLeases(member: GrpcMember, caller: Caller | null): Generator<void, LongMessage> {
   const { store, headers } = member;
   const { revision } = store.auth;
-  const head = headers.field(store.revision, member.appliedTerm);
+  const head = headers.field(store.revision, member.store.appliedTerm);
   const ids = yield* store.lessor.listInSteps();
   const parts: Uint8Array[] = [];
   for (let start = 0; start < ids.length; start += store.readSizes.sliceKeys) {

@@ -4,10 +4,10 @@
  */
 
 import { type etcdserverpb, RequestError } from "@kvorum/proto";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 
-type Member = Pick<ServedMember, "heap">;
+type Member = Pick<GrpcMember, "heap">;
 
 /** @param keyBytes - 0 for a put without a lease. @throws RequestError MemoryExhausted */
 export function admitLeasedPut(member: Member, keyBytes: number): void {

@@ -5,7 +5,7 @@
 
 import type { Timers } from "@kvorum/base";
 import { hasRestoreMark } from "@kvorum/store";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 
 /** The delay before a failed read index is requested again. */
 const RETRY_MS = 100;
@@ -20,7 +20,7 @@ interface NewWatcher {
 
 /** Cancels the watcher if the store was restored and the cluster has not reached its start. */
 export function cancelIfRevisionLost(
-  member: Pick<ServedMember, "store" | "afterReadIndex">,
+  member: Pick<GrpcMember, "store" | "afterReadIndex">,
   timers: Timers,
   watcher: NewWatcher,
 ): void {

@@ -33,7 +33,7 @@ test("Snapshot fails the call but not the member if the disk is full", async () 
   const member = new ServedMemberAlone();
   const cause = Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
   const full = new StorageError("write-failed", { action: "write", path: "tmp-export-1", cause });
-  member.exportDatabase = () => Promise.reject(full);
+  member.fake.maintenance.exportDatabase = () => Promise.reject(full);
   const call = await member.call(SNAPSHOT, NOTHING);
   assert.equal(call.status, GrpcStatus.Unknown);
   assert.match(call.errorText, /no space left on device/);
@@ -44,7 +44,7 @@ test("Snapshot fails the member if the member's store is broken", async () => {
   const failures: unknown[] = [];
   member.fail = ((error) => void failures.push(error)) as typeof member.fail;
   const broken = new StorageError("write-failed", { action: "write", path: "/a/member/snap/db" });
-  member.exportDatabase = () => Promise.reject(broken);
+  member.fake.maintenance.exportDatabase = () => Promise.reject(broken);
   const call = await member.call(SNAPSHOT, NOTHING);
   assert.equal(call.status, GrpcStatus.Internal);
   assert.deepEqual(failures, [broken]);
@@ -53,10 +53,10 @@ test("Snapshot fails the member if the member's store is broken", async () => {
 test("Snapshot aborts the export when the client cancels", async () => {
   const member = new ServedMemberAlone();
   const signals: AbortSignal[] = [];
-  member.exportDatabase = (signal) => {
-    signals.push(signal);
+  member.fake.maintenance.exportDatabase = (signal) => {
+    signals.push(signal!);
     return new Promise((_resolve, reject) => {
-      signal.addEventListener("abort", () => reject(signal.reason));
+      signal!.addEventListener("abort", () => reject(signal!.reason));
     });
   };
   const call = new RecordedCall(SNAPSHOT);
@@ -73,7 +73,7 @@ test("Snapshot yields to the event loop even without backpressure", async () => 
   const sizeBytes = 4 << 20;
   const read = (_offset: number, length: number): Uint8Array => new Uint8Array(length);
   const database: Partial<StreamedDatabase> = { sizeBytes, read, close: () => {} };
-  member.exportDatabase = () => Promise.resolve(database as StreamedDatabase);
+  member.fake.maintenance.exportDatabase = () => Promise.resolve(database as StreamedDatabase);
   const call = new RecordedCall(SNAPSHOT);
   (member.routes.find(SNAPSHOT)!.serverStreamHandler as ServerStreamHandler)(NOTHING, call);
   let most = 0;
@@ -94,7 +94,7 @@ function snapshotFixture() {
     read: (_offset, length) => new Uint8Array(length),
     close: () => void state.closedCount++,
   };
-  member.exportDatabase = () => Promise.resolve(database as StreamedDatabase);
+  member.fake.maintenance.exportDatabase = () => Promise.resolve(database as StreamedDatabase);
   const start = (onSend: (call: RecordedCall) => void = () => {}): RecordedCall => {
     const call = new RecordedCall(SNAPSHOT);
     call.sendJoined = () => {

@@ -3,7 +3,7 @@
 import type { GrpcRoutes } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import {
   afterTokenAppliedStream,
   failCall,
@@ -29,7 +29,7 @@ export type RunSliced = <Result>(
 
 export function registerMaintenance(
   routes: GrpcRoutes,
-  member: ServedMember,
+  member: GrpcMember,
   {
     runSliced,
     health,
@@ -44,14 +44,14 @@ export function registerMaintenance(
 ): void {
   const gated = new GatedRoutes(routes, member, service);
   const { store, headers } = member;
-  const header = (): Uint8Array => headers.field(store.revision, member.appliedTerm);
+  const header = (): Uint8Array => headers.field(store.revision, member.store.appliedTerm);
 
   gated.unary(
     "Status",
     etcdserverpb.decodeStatusRequest,
     (_request, call) => {
       member.callers.known(call);
-      const { leaderId, committedIndex, term, isLearner } = member.status();
+      const { leaderId, committedIndex, term, isLearner } = member.replica.status;
       const errors: string[] = [];
       if (leaderId === 0n) errors.push(new RequestError("NoLeader").message);
       for (const { memberID, alarm } of store.alarms.list(0)) {
@@ -61,7 +61,7 @@ export function registerMaintenance(
       call.respondJoined(
         header(),
         etcdserverpb.encodeStatusResponse({
-          version: member.versions.server,
+          version: member.replica.versions.server,
           dbSize: store.backend.sizeBytes,
           dbSizeInUse: store.backend.sizeInUseBytes,
           leader: leaderId,
@@ -70,8 +70,8 @@ export function registerMaintenance(
           raftAppliedIndex: store.appliedIndex,
           errors,
           isLearner,
-          storageVersion: member.versions.storage,
-          dbSizeQuota: member.quotaBackendBytes,
+          storageVersion: member.replica.versions.storage,
+          dbSizeQuota: member.replica.quotaBackendBytes,
           downgradeInfo: targetVersion === null ? {} : { enabled: true, targetVersion },
         }),
       );
@@ -89,7 +89,7 @@ export function registerMaintenance(
       const isActivation = request.action === etcdserverpb.AlarmAction.ACTIVATE;
       if (isActivation && request.alarm === etcdserverpb.AlarmType.NONE) {
         // The request has no effect, but an etcd 3.4 member would store the alarm or exit.
-        call.respond(member.headers.field(member.store.revision, member.appliedTerm));
+        call.respond(member.headers.field(member.store.revision, member.store.appliedTerm));
         return;
       }
       member.proposeCall(RequestField.ALARM, bytes, call, caller);
@@ -134,13 +134,13 @@ export function registerMaintenance(
 
   gated.unary("MoveLeader", etcdserverpb.decodeMoveLeaderRequest, (request, call) => {
     member.callers.admin(call);
-    const { leaderId } = member.status();
+    const { leaderId } = member.replica.status;
     if (leaderId !== member.id) throw new RequestError("NotLeader");
     const target = store.members.get(request.targetID);
     if (target === undefined || target.isLearner) throw new RequestError("BadLeaderTransferee");
     const respond = (): void => call.respond(etcdserverpb.encodeMoveLeaderResponse({}));
     if (target.id === member.id) respond();
-    else call.onCancel(member.transferLeadership(target.id, respond));
+    else call.onCancel(member.replica.transferLeadership(target.id, respond));
   });
 
   const sendSnapshot = snapshotSender(member);
@@ -158,8 +158,8 @@ export function registerMaintenance(
     (_request, call) => {
       member.callers.admin(call);
       member.logger.info("starting defragment");
-      const work = (): Promise<void> => member.defragment();
-      member
+      const work = (): Promise<void> => member.replica.maintenance.defragment();
+      member.replica.maintenance
         .drainCompaction()
         .then(() => (health === null ? work() : health.interruptedBy(work)))
         .then(() => {

@@ -10,12 +10,12 @@
 import type { UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { isReadOnlyTxn, RequestField } from "@kvorum/store";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { orFail } from "../calls/unary.ts";
 
 /** `request` and `bytes` need to be valid only until this function returns. */
 export function proposeMixedTxn(
-  member: ServedMember,
+  member: GrpcMember,
   request: etcdserverpb.TxnRequest,
   call: UnaryCall,
   bytes: Uint8Array,
@@ -52,7 +52,7 @@ function revisionsReadWithWrites(branch: etcdserverpb.RequestOp[]): number[] {
 }
 
 function isPermitted(
-  member: ServedMember,
+  member: GrpcMember,
   request: etcdserverpb.TxnRequest,
   call: UnaryCall,
 ): boolean {

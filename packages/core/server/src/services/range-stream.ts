@@ -5,14 +5,14 @@ import type { StreamCall } from "@kvorum/http2";
 import type { ChunkedCall } from "@kvorum/member";
 import { type etcdserverpb, int64Size, Writer } from "@kvorum/proto";
 import { checkRangeStream, isSortedRange } from "@kvorum/store";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { failStream } from "../calls/unary.ts";
 import { largeReadCaller } from "./large-read-caller.ts";
 import type { RunSliced } from "./maintenance.ts";
 import { runRepeatable } from "./repeatable-job.ts";
 
 export function streamRange(
-  member: ServedMember,
+  member: GrpcMember,
   request: etcdserverpb.RangeRequest,
   call: StreamCall,
   runSliced: RunSliced,
@@ -23,10 +23,12 @@ export function streamRange(
   const reader = largeReadCaller(member, call, asChunkedCall(call));
   if (isSortedRange(request)) {
     // The sorted keys stay in memory until the last chunk, so they count toward the read budget.
-    member.reads.serve(request, reader);
+    member.replica.largeReads.serve(request, reader);
     return;
   }
-  const stream = member.store.rangeStream(request, { maxRequestBytes: member.maxRequestBytes });
+  const stream = member.store.rangeStream(request, {
+    maxRequestBytes: member.settings.maxRequestBytes,
+  });
   function* send(): Generator<void, void> {
     while (call.isOpen) {
       const chunk = yield* stream.nextInSlices();

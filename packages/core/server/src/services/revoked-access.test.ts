@@ -125,7 +125,7 @@ class Fixture {
   /** Lets time pass, and has the hub offer the withheld events again. */
   async pass(ms = 0): Promise<void> {
     await settled();
-    this.member.nowMs += ms;
+    this.member.fake.nowMs += ms;
     this.member.store.watchHub.catchUp();
     this.time.advance(ms);
     await settled();

@@ -86,7 +86,10 @@ class Site {
     registerKv(this.#routes, this.member, this.jobs.run);
     registerLease(this.#routes, this.member, {
       runSliced: this.jobs.run,
-      leaderMonitor: new LeaderMonitor(this.member, { timers: new FakeTime(), intervalMs: 1000 }),
+      leaderMonitor: new LeaderMonitor(this.member.replica.leadership, {
+        timers: new FakeTime(),
+        intervalMs: 1000,
+      }),
       longLived: new LongLivedStreams(new FakeTime()),
     });
     this.#apply(RequestField.LEASE_GRANT, etcdserverpb.encodeLeaseGrantRequest({ ID: 7n, TTL: 9 }));

@@ -7,7 +7,7 @@ import { isExportFile } from "@kvorum/member";
 import { etcdserverpb, GrpcStatus, int64Size, RequestError, Writer } from "@kvorum/proto";
 import { StorageError } from "@kvorum/storage";
 import { ACCOUNTS_ROOT } from "@kvorum/store";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { failStream } from "../calls/unary.ts";
 
 /** Database bytes per snapshot message, the same chunk size as in etcd. */
@@ -27,7 +27,7 @@ const BLOB = 0x1a;
 export const MAX_CONCURRENT_SNAPSHOTS = 64;
 
 /** Returns a function that streams the database in chunks, followed by its SHA-256 as a separate blob. */
-export function snapshotSender(member: ServedMember): (call: StreamCall) => void {
+export function snapshotSender(member: GrpcMember): (call: StreamCall) => void {
   let activeCount = 0;
   return (call) => {
     if (activeCount >= MAX_CONCURRENT_SNAPSHOTS) {
@@ -41,7 +41,7 @@ export function snapshotSender(member: ServedMember): (call: StreamCall) => void
   };
 }
 
-function failSnapshot(member: ServedMember, call: StreamCall, error: unknown): void {
+function failSnapshot(member: GrpcMember, call: StreamCall, error: unknown): void {
   if (error instanceof StorageError && isExportFile(error.path)) {
     // Writing the temporary file failed, for example because the disk is full. The member can keep
     // serving.
@@ -50,7 +50,7 @@ function failSnapshot(member: ServedMember, call: StreamCall, error: unknown): v
   } else failStream(member, call, error);
 }
 
-async function sendDatabase(member: ServedMember, call: StreamCall): Promise<void> {
+async function sendDatabase(member: GrpcMember, call: StreamCall): Promise<void> {
   const canceled = new AbortController();
   let resume = (): void => {};
   call.onCancel(() => {
@@ -65,11 +65,11 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
   // Without v3 authentication, any client may request a snapshot, which must not bypass v2's.
   const { auth, keyspace } = member.store;
   const omitsV2Data = !auth.isEnabled && keyspace.valueOf(`${ACCOUNTS_ROOT}/enabled`) === "true";
-  const database = await member.exportDatabase(canceled.signal, !omitsV2Data);
+  const database = await member.replica.maintenance.exportDatabase(canceled.signal, !omitsV2Data);
   try {
     const { sizeBytes } = database;
     const digest = createHash("sha256");
-    const version = member.versions.storage;
+    const version = member.replica.versions.storage;
     const startMs = performance.now();
     const fields = {
       "total-bytes": sizeBytes,

@@ -8,9 +8,9 @@ import { resumesWithLogin } from "@kvorum/proto";
 import type { Caller, Watcher } from "@kvorum/store";
 import { tokenOf } from "../auth/callers.ts";
 import { isPermitted, unlessRejected } from "../auth/rejections.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { WATCH_PERMISSION_GRACE_MS } from "../calls/limits.ts";
 import { InnerCall } from "../calls/local-calls.ts";
-import type { ServedMember } from "../calls/served-member.ts";
 
 /** Why a watcher has lost its access. */
 export type AccessLoss = "PermissionDenied" | "InvalidAuthToken" | "UserEmpty";
@@ -27,11 +27,11 @@ export class WatchPermissions {
    * do not use the token, so that a watch outlasts it.
    */
   caller: Caller | null = null;
-  readonly #member: ServedMember;
+  readonly #member: GrpcMember;
   readonly #call: CallContext;
   #denials: WeakMap<Watcher, Denial> | null = null;
 
-  constructor(member: ServedMember, call: CallContext) {
+  constructor(member: GrpcMember, call: CallContext) {
     this.#member = member;
     this.#call = call;
   }

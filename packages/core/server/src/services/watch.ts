@@ -33,10 +33,10 @@ import {
 } from "@kvorum/store";
 import { ExtensionPeer } from "../auth/extension-peer.ts";
 import { GatewayPeer } from "../auth/gateway-peer.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import type { LeaderMonitor } from "../calls/leader-monitor.ts";
 import { InnerCall } from "../calls/local-calls.ts";
 import type { LongLivedStreams } from "../calls/long-lived-streams.ts";
-import type { ServedMember } from "../calls/served-member.ts";
 import { failStream, gateError, resumableStreamGate } from "../calls/unary.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import { cancelIfRevisionLost } from "./lost-revision.ts";
@@ -93,7 +93,7 @@ export interface WatchStreamsGauge {
 
 export function registerWatch(
   routes: GrpcRoutes,
-  member: ServedMember,
+  member: GrpcMember,
   options: WatchServiceOptions,
 ): WatchStreamsGauge {
   const gauge: WatchStreamsGauge = { openStreams: 0 };
@@ -131,7 +131,7 @@ export function registerWatch(
 }
 
 class WatchStream {
-  readonly #member: ServedMember;
+  readonly #member: GrpcMember;
   readonly #call: StreamCall & Partial<WatcherAccount>;
   /** The watchers of a lock or an election count for the client's call. */
   readonly #account: CallContext & Partial<WatcherAccount>;
@@ -156,12 +156,7 @@ class WatchStream {
   #early: Uint8Array[] | null = null;
   #progressTimer: TimerHandle | null = null;
 
-  constructor(
-    member: ServedMember,
-    call: StreamCall,
-    options: WatchServiceOptions,
-    end: () => void,
-  ) {
+  constructor(member: GrpcMember, call: StreamCall, options: WatchServiceOptions, end: () => void) {
     this.#end = end;
     this.#member = member;
     this.#call = call;
@@ -178,7 +173,7 @@ class WatchStream {
     call.onDrain(() => {
       this.#isBlocked = false;
       call.resumeReading();
-      member.wakeCatchUp();
+      member.replica.maintenance.wakeCatchUp();
     });
     call.onHalfClose(() => {
       // Every JSON request half-closes, and its client expects the response to stay open, as in etcd.
@@ -216,7 +211,9 @@ class WatchStream {
    * Responses of at least this many bytes are fragmented if the watcher requested fragmentation.
    */
   get fragmentBytes(): number {
-    return this.#options.fragmentBytes ?? this.#member.maxRequestBytes + FRAGMENT_OVERHEAD_BYTES;
+    return (
+      this.#options.fragmentBytes ?? this.#member.settings.maxRequestBytes + FRAGMENT_OVERHEAD_BYTES
+    );
   }
 
   /** Whether all watchers can resume elsewhere without a notification that they did not request. */
@@ -299,12 +296,12 @@ class WatchStream {
     return this.#member.nowMs;
   }
 
-  get timing(): ServedMember["timing"] {
+  get timing(): GrpcMember["timing"] {
     return this.#member.timing;
   }
 
   header(revision: number): Uint8Array {
-    return this.#member.headers.field(revision, this.#member.appliedTerm);
+    return this.#member.headers.field(revision, this.#member.store.appliedTerm);
   }
 
   send(head: Uint8Array, body: Uint8Array): void {
@@ -490,7 +487,7 @@ class WatchStream {
       sink: state,
     });
     this.#confirm(state, CREATED);
-    if (request.startRevision !== 0) this.#member.wakeCatchUp();
+    if (request.startRevision !== 0) this.#member.replica.maintenance.wakeCatchUp();
     if (request.progressNotify && this.#progressTimer === null) this.#armProgress();
     if (request.startRevision > revision + 1)
       this.#checkFutureStart(id, state, request.startRevision);

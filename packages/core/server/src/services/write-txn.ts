@@ -3,7 +3,7 @@
 import type { UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { hasRanges, RequestField } from "@kvorum/store";
-import type { ServedMember } from "../calls/served-member.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { failCall, orFail } from "../calls/unary.ts";
 import { admitLeasedTxn } from "./leased-keys.ts";
 import type { RunSliced } from "./maintenance.ts";
@@ -12,14 +12,14 @@ import { runRepeatable } from "./repeatable-job.ts";
 
 /** `request` and `bytes` need to be valid only until this function returns. */
 export function proposeTxn(
-  member: ServedMember,
+  member: GrpcMember,
   runSliced: RunSliced,
   request: etcdserverpb.TxnRequest,
   call: UnaryCall,
   bytes: Uint8Array,
 ): void {
   const { store } = member;
-  store.checkTxnWork(request, member);
+  store.checkTxnWork(request, member.settings);
   const maxBytes = call.claimResponseLimit?.() ?? Number.POSITIVE_INFINITY;
   if (maxBytes === Number.POSITIVE_INFINITY || isResponseSmall(member, request, maxBytes)) {
     propose(member, request, call, bytes);
@@ -47,7 +47,7 @@ export function proposeTxn(
 
 /** Whether one slice of work shows that the response fits. */
 function isResponseSmall(
-  { store }: ServedMember,
+  { store }: GrpcMember,
   request: etcdserverpb.TxnRequest,
   maxBytes: number,
 ): boolean {
@@ -59,12 +59,12 @@ function isResponseSmall(
 }
 
 function propose(
-  member: ServedMember,
+  member: GrpcMember,
   request: etcdserverpb.TxnRequest,
   call: UnaryCall,
   bytes: Uint8Array,
 ): void {
   admitLeasedTxn(member, request);
-  if (member.mayHaveGoBefore37) proposeMixedTxn(member, request, call, bytes);
+  if (member.replica.mayHaveGoBefore37) proposeMixedTxn(member, request, call, bytes);
   else member.proposeCall(RequestField.TXN, bytes, call, member.callers.of(call));
 }

@@ -12,6 +12,7 @@ import {
   type KeyspaceRequest,
 } from "@kvorum/store";
 import type { Passwords } from "../auth/passwords.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import {
   type Accounts,
   ENABLED_PATH,
@@ -29,7 +30,6 @@ import {
   userPath,
 } from "./accounts.ts";
 import type { ExchangeOrigin } from "./exchange-origin.ts";
-import type { V2Member } from "./v2-member.ts";
 import type { WriteAdmission } from "./write-admission.ts";
 
 /** An error whose message is sent to the client with the HTTP status `status`. */
@@ -60,7 +60,7 @@ export interface RoleChange {
 const MAX_ATTEMPTS = 10;
 
 export interface AccountChangesOptions {
-  readonly member: V2Member;
+  readonly member: GrpcMember;
   readonly writes: Pick<WriteAdmission, "propose">;
   readonly accounts: Accounts;
   readonly passwords: Passwords;

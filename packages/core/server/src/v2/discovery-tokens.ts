@@ -6,13 +6,13 @@
 
 import { randomBytes } from "node:crypto";
 import { KeyspaceError, type KeyspaceRequest, USER_ROOT } from "@kvorum/store";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { plainError } from "../http/plain-response.ts";
 import type { Access } from "./access.ts";
 import { ExchangeOrigin } from "./exchange-origin.ts";
 import { KeyRequestError, respondKeyError } from "./key-errors.ts";
 import { TOKEN_TTL_SECONDS } from "./limits.ts";
-import type { V2Member } from "./v2-member.ts";
 import type { WriteAdmission } from "./write-admission.ts";
 
 const DIRECTORY = "/discovery";
@@ -25,7 +25,7 @@ export function respondNewToken(
     member,
     writes,
     access,
-  }: { readonly member: V2Member; readonly writes: WriteAdmission; readonly access: Access },
+  }: { readonly member: GrpcMember; readonly writes: WriteAdmission; readonly access: Access },
 ): void {
   const size = new URLSearchParams(query).get("size") ?? DEFAULT_SIZE;
   if (!/^[1-9][0-9]{0,2}$/.test(size)) {

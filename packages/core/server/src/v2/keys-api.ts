@@ -16,6 +16,7 @@ import {
   memberIdText,
   USER_ROOT,
 } from "@kvorum/store";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import type { BodyReading } from "../http/buffers/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
@@ -28,7 +29,6 @@ import { type KeyRequest, readKeyRequest } from "./key-request.ts";
 import { SHORT_FORM_CHARS } from "./limits.ts";
 import { respondWithListing } from "./listing-response.ts";
 import { allowsMethod } from "./plain.ts";
-import type { V2Member } from "./v2-member.ts";
 import { type Delivery, WatchResponse } from "./watch-response.ts";
 import type { WriteAdmission } from "./write-admission.ts";
 
@@ -36,7 +36,7 @@ const METHODS = ["HEAD", "GET", "PUT", "POST", "DELETE"];
 const FORM_TYPE = /^\s*application\/x-www-form-urlencoded\s*(;|$)/i;
 
 export interface KeysApiOptions {
-  readonly member: V2Member;
+  readonly member: GrpcMember;
   readonly writes: WriteAdmission;
   readonly access: Access;
   readonly admit: KeyAdmission;
@@ -97,7 +97,7 @@ export class KeysApi {
       this.#guarded(exchange, () => {
         throw error;
       });
-    exchange.onGone(this.#options.member.jobs.run(Form.reading(texts), carryOn, fail));
+    exchange.onGone(this.#options.member.replica.jobs.run(Form.reading(texts), carryOn, fail));
   }
 
   #decide(exchange: HttpExchange, key: ByteText, form: Form): void {
@@ -129,7 +129,7 @@ export class KeysApi {
         else if (outcome instanceof KeyspaceError) respondKeyError(exchange, outcome);
         else if (outcome !== null) this.#respond(exchange, outcome, request);
       });
-    } else if (request.isQuorum && !member.canReadNow) {
+    } else if (request.isQuorum && !member.replica.reads.canReadNow) {
       member.afterReadIndex((error) =>
         this.#guarded(exchange, () => {
           if (error !== null) throw error;
@@ -142,7 +142,7 @@ export class KeysApi {
 
   #read(exchange: HttpExchange, request: KeyRequest): void {
     const { member, timers } = this.#options;
-    const { jobs, store } = member;
+    const { jobs, store } = member.replica;
     const isLong = respondWithListing(exchange, {
       jobs,
       timers,
@@ -199,7 +199,7 @@ export class KeysApi {
     const isBrief = request.isBrief && isChange;
     const { member, timers } = this.#options;
     const isLong = respondWithListing(exchange, {
-      jobs: member.jobs,
+      jobs: member.replica.jobs,
       timers,
       status,
       render: (write) =>
@@ -218,7 +218,7 @@ export class KeysApi {
   /** Returns the current headers for a successful response. */
   #headers(): readonly (readonly [name: string, value: string])[] {
     const { member } = this.#options;
-    const { committedIndex, term } = member.status();
+    const { committedIndex, term } = member.replica.status;
     return [
       ["Content-Type", "application/json"],
       ["X-Etcd-Index", String(member.store.keyspace.index)],

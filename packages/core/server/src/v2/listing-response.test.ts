@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import { RequestError } from "@kvorum/proto";
 import type { HttpExchange } from "../http/exchange.ts";
+import type { RunSliced } from "../services/maintenance.ts";
 import { respondWithListing } from "./listing-response.ts";
-import type { V2Member } from "./v2-member.ts";
 
 /** A fake client that accepts one chunk and then applies backpressure until `drain` is called. */
 class SlowExchange {
@@ -59,7 +59,7 @@ function respond(
   const exchange = new SlowExchange(method);
   const time = new FakeTime();
   const job = { step: () => {}, fail: (_error: unknown) => {}, isCancelled: false };
-  const run: V2Member["jobs"]["run"] = (generator, done, failed) => {
+  const run: RunSliced = (generator, done, failed) => {
     job.step = () => {
       const { done: isDone, value } = generator.next();
       if (isDone === true) done(value);

@@ -8,12 +8,12 @@ import type { Timers } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import { OutputStall } from "../http/buffers/output-stall.ts";
 import type { HttpExchange } from "../http/exchange.ts";
+import type { RunSliced } from "../services/maintenance.ts";
 import { respondKeyError } from "./key-errors.ts";
 import { OUTPUT_STALL_MS } from "./limits.ts";
-import type { V2Member } from "./v2-member.ts";
 
 export interface ListingResponseOptions {
-  readonly jobs: V2Member["jobs"];
+  readonly jobs: { readonly run: RunSliced };
   readonly timers: Timers;
   /** The HTTP status. Defaults to 200. */
   readonly status?: number;

@@ -22,10 +22,12 @@ test("MembersApi responds when a membership change times out", () => {
   const api = new MembersApi({
     member: {
       clusterId: 1n,
-      requestTimeoutMs: 7000,
-      isReconfigurationStrict: false,
       store: { members },
-      proposeChange: () => () => givenUp++,
+      replica: {
+        leadership: { hasLeader: true },
+        requestTimeoutMs: 7000,
+        membership: { isStrict: false, propose: () => () => givenUp++ },
+      },
     },
     access: {
       checkRoot: (_exchange: HttpExchange, decided: (is: boolean) => void) => decided(true),

@@ -15,19 +15,19 @@ import {
   parseMemberUrls,
   UrlError,
 } from "@kvorum/store";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import type { BodyReading } from "../http/buffers/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { plainError } from "../http/plain-response.ts";
 import type { Access } from "./access.ts";
 import { JsonTypeError, recordOf, textsField } from "./json-fields.ts";
 import { allowsMethod, respondJson, responseMessage } from "./plain.ts";
-import type { V2Member } from "./v2-member.ts";
 
 const METHODS = ["GET", "POST", "DELETE", "PUT"];
 const JSON_TYPE = /^\s*application\/json\s*(;|$)/i;
 
 export interface MembersApiOptions {
-  readonly member: V2Member;
+  readonly member: GrpcMember;
   readonly access: Access;
   readonly bodies: BodyReading;
   readonly timers: Timers;
@@ -80,7 +80,7 @@ export class MembersApi {
     if (name === "") {
       respondJson(exchange, 200, `{"members":[${members.list.map(memberJson).join(",")}]}\n`);
     } else if (name === "leader") {
-      const leader = members.get(member.status().leaderId);
+      const leader = members.get(member.replica.status.leaderId);
       if (leader === undefined) responseMessage(exchange, 503, "During election");
       else respondJson(exchange, 200, `${memberJson(leader)}\n`);
     } else responseMessage(exchange, 404, "Not found");
@@ -89,8 +89,8 @@ export class MembersApi {
   #add(exchange: HttpExchange, peerUrls: readonly string[]): void {
     const { member } = this.#options;
     const isRejected =
-      member.isReconfigurationStrict &&
-      checkAddMember(member.reconfigurationView(), { isLearner: false }) !== null;
+      member.replica.membership.isStrict &&
+      checkAddMember(member.replica.membership.view(), { isLearner: false }) !== null;
     const id = deriveMemberId({ peerUrls, addedUnixSeconds: member.wallMs / 1000 }, (bytes) =>
       createHash("sha1").update(bytes).digest(),
     );
@@ -139,8 +139,8 @@ export class MembersApi {
     } else if (id === undefined || members.get(id) === undefined) {
       responseMessage(exchange, 404, `No such member: ${name}`);
     } else if (
-      (member.isReconfigurationStrict
-        ? checkRemoveMember(member.reconfigurationView(), id)
+      (member.replica.membership.isStrict
+        ? checkRemoveMember(member.replica.membership.view(), id)
         : checkLastVoter(members.list, id)) !== null
     ) {
       responseMessage(exchange, 500, "Internal Server Error");
@@ -156,11 +156,11 @@ export class MembersApi {
 
   #propose(exchange: HttpExchange, change: Change, done: () => void): void {
     const { member, timers } = this.#options;
-    const timeout = timers.after(member.requestTimeoutMs, () => {
+    const timeout = timers.after(member.replica.requestTimeoutMs, () => {
       giveUp();
       responseMessage(exchange, 500, "Internal Server Error");
     });
-    const giveUp = member.proposeChange(change, (error) => {
+    const giveUp = member.replica.membership.propose(change, (error) => {
       timeout.cancel();
       if (error === null) done();
       else if (!(error instanceof RequestError)) throw error;
@@ -174,7 +174,7 @@ export class MembersApi {
       timeout.cancel();
       giveUp();
     });
-    if (!member.hasLeader) exchange.respondsAfterHalfClose = false;
+    if (!member.replica.leadership.hasLeader) exchange.respondsAfterHalfClose = false;
   }
 
   #withUrls(exchange: HttpExchange, run: (urls: readonly string[]) => void): void {

@@ -3,13 +3,13 @@
 import { formatDuration } from "@kvorum/base";
 import type { AppendStatistics, AppendTraffic } from "@kvorum/member";
 import { memberIdText } from "@kvorum/store";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { notFound } from "../http/plain-response.ts";
 import { allowsMethod, respondJson, responseMessage } from "./plain.ts";
-import type { V2Member } from "./v2-member.ts";
 
 export interface StatsApiOptions {
-  readonly member: V2Member;
+  readonly member: GrpcMember;
   readonly name: string;
   readonly appends: AppendStatistics;
   /** Returns the monotonic time at which the member learned of its latest leader. */
@@ -41,7 +41,7 @@ export class StatsApi {
 
   #self(exchange: HttpExchange): void {
     const { member, name, appends } = this.#options;
-    const id = member.status().leaderId;
+    const id = member.replica.status.leaderId;
     const uptimeMs = id === 0n ? 0 : Math.round(member.nowMs - this.#options.leaderSinceMs());
     const isLeader = id === member.id;
     respondJson(
@@ -67,7 +67,7 @@ export class StatsApi {
 
   #followers(exchange: HttpExchange): void {
     const { member, appends } = this.#options;
-    if (member.status().leaderId !== member.id) {
+    if (member.replica.status.leaderId !== member.id) {
       responseMessage(exchange, 403, "not current leader");
       return;
     }

@@ -8,6 +8,7 @@ import type { AppendStatistics } from "@kvorum/member";
 import type { LogLevel } from "@kvorum/telemetry";
 import type { Principal } from "../auth/identity.ts";
 import type { Passwords } from "../auth/passwords.ts";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import { BodyReading } from "../http/buffers/body-reading.ts";
 import type { HttpBuffers } from "../http/buffers/http-buffers.ts";
 import type { HttpExchange } from "../http/exchange.ts";
@@ -26,14 +27,13 @@ import { respondLogLevel } from "./log-level.ts";
 import { MembersApi } from "./members-api.ts";
 import { allowsMethod, responseMessage } from "./plain.ts";
 import { StatsApi } from "./stats-api.ts";
-import type { V2Member } from "./v2-member.ts";
 import { WriteAdmission } from "./write-admission.ts";
 
 /** The patterns under which `V2Api.handle` is mounted. */
 export const V2_ROUTES: readonly string[] = ["/v2/", "/config/local/log", "/new"];
 
 export interface V2ApiOptions {
-  readonly member: V2Member;
+  readonly member: GrpcMember;
   /** The member's name. */
   readonly name: string;
   readonly appends: AppendStatistics;

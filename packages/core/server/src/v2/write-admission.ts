@@ -6,34 +6,28 @@
  * Deletes and TTL refreshes add no data and are always admitted, like their v3 counterparts.
  */
 
+import type { KeyspaceSettled } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
 import type { KeyspaceRequest } from "@kvorum/store";
+import type { GrpcMember } from "../calls/grpc-member.ts";
 import type { ExchangeOrigin } from "./exchange-origin.ts";
 import { MAX_PARENT_PATHS_BYTES, V2_HEAP_SHARE } from "./limits.ts";
-import type { V2Member } from "./v2-member.ts";
-
-type Member = Pick<
-  V2Member,
-  "store" | "heap" | "maxRequestBytes" | "admitWrite" | "proposeKeyspace"
->;
-
-type Settled = Parameters<V2Member["proposeKeyspace"]>[1];
 
 export class WriteAdmission {
-  readonly #member: Member;
+  readonly #member: GrpcMember;
   /** The expected growth of the v2 store from in-flight writes, in bytes. */
   #pendingBytes = 0;
 
-  constructor(member: Member) {
+  constructor(member: GrpcMember) {
     this.#member = member;
   }
 
   /** Proposes the request if it is within the limits. Otherwise calls `settled` with the error. */
-  propose(request: KeyspaceRequest, origin: ExchangeOrigin, settled: Settled): void {
+  propose(request: KeyspaceRequest, origin: ExchangeOrigin, settled: KeyspaceSettled): void {
     const member = this.#member;
     const isWanted = (): boolean => origin.isOpen;
     if (request.method === "DELETE" || request.isRefresh === true) {
-      member.proposeKeyspace(request, settled, isWanted, origin);
+      member.replica.keyspace.propose(request, settled, isWanted, origin);
       return;
     }
     const { path = "", value = "" } = request;
@@ -47,7 +41,7 @@ export class WriteAdmission {
       return;
     }
     this.#pendingBytes += growthBytes;
-    member.proposeKeyspace(
+    member.replica.keyspace.propose(
       request,
       (...outcome) => {
         this.#pendingBytes -= growthBytes;
@@ -63,7 +57,7 @@ export class WriteAdmission {
     const { store, heap } = member;
     const { path = "", value = "", previousValue = "" } = request;
     const requestBytes = path.length + value.length + previousValue.length;
-    if (requestBytes > member.maxRequestBytes) return new RequestError("RequestTooLarge");
+    if (requestBytes > member.settings.maxRequestBytes) return new RequestError("RequestTooLarge");
     if (parentPathsBytes(path) > MAX_PARENT_PATHS_BYTES) return new RequestError("RequestTooLarge");
     if (store.alarms.hasNoSpace) return new RequestError("NoSpace");
     if (growthBytes > 0) {

@@ -461,7 +461,7 @@ test("any member acts as the client's agent, and only stale reads work without q
   assert.equal((await first!.ok("GET health/state/critical")).json.length, 1);
   assert.equal((await second!.ok("GET status/peers")).json.length, 2);
   await second!.server.stop();
-  await until(() => !first!.server.member.hasLeader);
+  await until(() => !first!.server.member.replica.leadership.hasLeader);
   for (const line of [
     "GET catalog/services",
     "GET kv/a",

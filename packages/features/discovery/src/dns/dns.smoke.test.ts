@@ -97,7 +97,11 @@ test("without quorum the last state is served, until --dns-max-stale if it is se
   for (const member of [lenient, strict])
     await member.resolvesTo("web.service.kvorum.internal", ["A 10.0.0.7"]);
   await Promise.all(others.map(({ server }) => server.stop()));
-  await until(() => !lenient.server.member.hasLeader && !strict.server.member.hasLeader);
+  await until(
+    () =>
+      !lenient.server.member.replica.leadership.hasLeader &&
+      !strict.server.member.replica.leadership.hasLeader,
+  );
   await until(async () => (await strict.query("web.service.kvorum.internal")).rcode === "SERVFAIL");
   assert.deepEqual((await lenient.query("web.service.kvorum.internal")).answers, ["A 10.0.0.7"]);
   assert.deepEqual((await lenient.query("db.sky.test")).answers, ["A 10.0.0.1"]);

@@ -127,7 +127,7 @@ function followClientWrites(
     writes.set(idLow, { origin: waiter.origin, proposedMs: nowMs, last: null });
     const failed = waiter.failed.bind(waiter);
     waiter.failed = (error) => {
-      const isEarly = member.nowMs - nowMs < member.requestTimeoutMs;
+      const isEarly = member.nowMs - nowMs < member.replica.requestTimeoutMs;
       if (isEarly && error.code !== "Stopped" && error.code !== "Timeout")
         report(idLow, error.code);
       failed(error);

@@ -98,7 +98,7 @@ test("Member aborts a database export promptly and waits for it before stopping"
     cluster.start(a!);
     await scheduler.run(5000);
     const { member, life } = a!;
-    const { backend } = member!.disk;
+    const { backend } = member!.replica.disk;
     const openView = backend.openView.bind(backend);
     let hasOpenedView = false;
     backend.openView = () => {
@@ -108,7 +108,7 @@ test("Member aborts a database export promptly and waits for it before stopping"
     for (let i = 0; i < 100_000; i++) backend.putRevision(1000 + i, 0, false, new Uint8Array(8));
     const outcomes: string[] = [];
     life!.process.deliver(() => {
-      member!.exportDatabase().then(
+      member!.replica.maintenance.exportDatabase().then(
         () => outcomes.push("exported"),
         (error: Error) => outcomes.push(error.message),
       );
@@ -317,7 +317,7 @@ test("a member with a stalled backend stops accepting entries at the limit, then
     await scheduler.run(10_000);
     const leader = cluster.leader()!;
     const follower = cluster.members.find((member) => member !== leader)!;
-    const { backend, store } = follower.member!.disk;
+    const { backend, store } = follower.member!.replica.disk;
     const { term } = leader.member!.replica.status;
     const put = async (count: number): Promise<number> => {
       let respondedCount = 0;
@@ -530,7 +530,7 @@ test("Renewed leases do not expire while the leader's disk hangs", async () => {
     setDisk(leader, 200_000);
     await call(follower, "KV/Put", put);
     for (let seconds = 0; seconds < 70; seconds++) {
-      follower.member!.leases.renew(ID, () => true).catch(() => {});
+      follower.member!.replica.leases.renew(ID, () => true).catch(() => {});
       await scheduler.run(scheduler.nowMs + 1000);
     }
     assert.equal(cluster.leader()?.name, leader.name);
@@ -674,7 +674,7 @@ test("Follower fails a write immediately if the leader rejects it due to backpre
     for (const member of cluster.members) cluster.start(member);
     await scheduler.run(10_000);
     const leader = cluster.leader()!;
-    const { backend } = leader.member!.disk;
+    const { backend } = leader.member!.replica.disk;
     Object.defineProperty(backend, "pendingBytes", { get: () => Number.POSITIVE_INFINITY });
     const outcomes: string[] = [];
     for (const member of cluster.members) {
@@ -724,7 +724,7 @@ test("Adding members concurrently does not break quorum", async () => {
       call(member, "Cluster/MemberAdd", etcdserverpb.encodeMemberAddRequest(request));
     }
     await scheduler.run(scheduler.nowMs + 1000);
-    assert.equal(leader.member!.disk.store.members.list.length, 5);
+    assert.equal(leader.member!.replica.disk.store.members.list.length, 5);
     call(leader, "KV/Put", etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) }));
     await scheduler.run(scheduler.nowMs + 1000);
     assert.equal(outcomes.at(-1), "KV/Put responded");

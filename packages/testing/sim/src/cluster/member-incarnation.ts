@@ -197,7 +197,7 @@ export class MemberIncarnation implements ServingIncarnation {
       progressNotifyIntervalMs: this.options.progressNotifyIntervalMs,
       fragmentBytes: variant.fragmentBytes,
       jitter: () => random.below(1000) / 1000,
-      runSliced: (job, done, failed) => member.jobs.run(job, done, failed),
+      runSliced: (job, done, failed) => member.replica.jobs.run(job, done, failed),
       passwords: new Passwords(clearPasswords, { clock: process, timers: process }),
       tokens,
       // Like a real prefix, this has 16 letters, so that renewed tokens are recognized.

@@ -14,7 +14,7 @@ export function captureNode(member: GrpcMember): RawNode {
     return original.call(this);
   };
   try {
-    member.raftStatus();
+    member.replica.raftStatus();
   } finally {
     RawNode.prototype.status = original;
   }

@@ -572,7 +572,7 @@ export const plantedBugs: readonly PlantedBug[] = [
         (original) =>
           function start(this: GrpcMember) {
             const { lessor } = this.store;
-            this.leases.renewNow = (id) => {
+            this.replica.leases.renewNow = (id) => {
               const outcome = lessor.renew(id, this.nowMs);
               return typeof outcome === "number" ? outcome : null;
             };

@@ -167,7 +167,9 @@ test("a rejection of a resubmitted write is ignored, even under the current term
     shouldStop: () => cluster.leader() !== leader,
   });
   const successor = cluster.leader()!;
-  Object.defineProperty(successor.member!.disk.backend, "pendingBytes", { value: Infinity });
+  Object.defineProperty(successor.member!.replica.disk.backend, "pendingBytes", {
+    value: Infinity,
+  });
   await elect();
   assert.equal(outcomeOf(writes[1 - followers.indexOf(successor)]!), "pending");
 });

@@ -49,12 +49,10 @@ function prepare({
     },
   };
   const member = {
-    replica: { proposals },
+    replica: { proposals, requestTimeoutMs: 7000, mayHaveGoBefore37 },
     callers,
     timers,
     nowMs,
-    requestTimeoutMs: 7000,
-    mayHaveGoBefore37,
   };
   const record = (error: RequestError | null) => void events.push(error?.code ?? "ok");
   const inner = {

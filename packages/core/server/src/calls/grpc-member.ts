@@ -1,29 +1,25 @@
 /**
- * The member as seen by its gRPC services. Wraps the replica from `@kvorum/member` and adds caller
- * identification, response headers and request metrics.
+ * Adds what client calls need to the replica from `@kvorum/member`: caller identification, response
+ * headers, redirects and request metrics. For everything else, services use `replica`. All calls are
+ * made on the member's single thread, outside apply.
  */
 
 import type { UnaryCall } from "@kvorum/http2";
 import {
   type Bootstrap,
   CallbackWaiter,
-  type KeyspaceWriting,
   Member,
   type MemberDirectories,
   type MemberEvents,
-  type MemberStatus,
   type MemberEnvironment as ReplicaEnvironment,
   type MemberSettings as ReplicaSettings,
   type Waiter,
 } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
-import { type Caller, canonicalRequest, type Store } from "@kvorum/store";
+import { type Caller, canonicalRequest, type Store, type StoreResponse } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import { Callers } from "../auth/callers.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
-import { CallWaiter } from "../calls/call-waiter.ts";
-import { ResponseHeaders } from "../calls/response-header.ts";
-import type { ServedMember } from "../calls/served-member.ts";
 import { type Heap, HeapBudget, UNLIMITED_HEAP } from "../memory/heap-budget.ts";
 import { rejectionReporter } from "../memory/heap-warnings.ts";
 import { ClientRequests } from "../metrics/client-requests.ts";
@@ -32,7 +28,9 @@ import { RequestTiming } from "../metrics/request-timing.ts";
 import { Redirects } from "../redirects/redirects.ts";
 import { RetryTimers } from "../redirects/retry-timers.ts";
 import { Withdrawals } from "../redirects/withdrawals.ts";
+import { CallWaiter } from "./call-waiter.ts";
 import { ReproposingWaiter } from "./reproposing-waiter.ts";
+import { ResponseHeaders } from "./response-header.ts";
 
 export interface MemberSettings extends ReplicaSettings {
   readonly maxTxnOps: number;
@@ -62,23 +60,17 @@ export interface MemberEnvironment extends ReplicaEnvironment {
 
 export type WrapWaiter = (call: UnaryCall, waiter: Waiter, proposedMs: number) => Waiter;
 
-export class GrpcMember implements ServedMember {
+export class GrpcMember {
   readonly replica: Member;
   readonly id: bigint;
   readonly clusterId: bigint;
   readonly store: Store;
   readonly settings: MemberSettings;
-  readonly disk: Member["disk"];
-  readonly jobs: Member["jobs"];
-  readonly reads: Member["largeReads"];
-  readonly leases: Member["leases"];
-  readonly requestTimeoutMs: number;
-  readonly appends: Member["appends"];
   readonly logger: Logger;
   readonly headers: ResponseHeaders;
   readonly timing: RequestTiming;
-  readonly loopHolds: Member["loopHolds"];
   readonly callers: Callers;
+  /** Every request that adds long-lived state to the heap must pass this admission check first. */
   readonly heap: HeapBudget;
   readonly clientRequests: ClientRequests;
   readonly redirects: Redirects;
@@ -108,16 +100,9 @@ export class GrpcMember implements ServedMember {
     this.clusterId = replica.clusterId;
     this.store = store;
     this.settings = settings;
-    this.disk = replica.disk;
-    this.jobs = replica.jobs;
-    this.reads = replica.largeReads;
-    this.leases = replica.leases;
-    this.requestTimeoutMs = replica.requestTimeoutMs;
-    this.appends = replica.appends;
     this.logger = environment.logger;
     this.headers = new ResponseHeaders({ clusterId: this.clusterId, memberId: this.id });
-    this.loopHolds = replica.loopHolds;
-    this.timing = new RequestTiming(metrics, this.loopHolds);
+    this.timing = new RequestTiming(metrics, replica.loopHolds);
     this.callers = new Callers({
       auth: store.auth,
       appliedIndex: () => store.appliedIndex,
@@ -153,12 +138,18 @@ export class GrpcMember implements ServedMember {
     await this.replica.stop();
     this.retryTimers.fireAll();
   }
+  /** Stops the member after an unexpected error, which is any error other than a request error. */
   fail(error: unknown): void {
     this.replica.fail(error);
   }
 
-  // Writes and reads -------------------------------------------------------------------------
-
+  /**
+   * Proposes a copy of the client's request bytes, re-encoded if other etcd releases could decode them
+   * differently. Responds to the call once the entry is durable on a majority and applied.
+   * @param caller - the caller against which the entry is authorized at apply time, or null if auth
+   *   is disabled.
+   * @throws DecodeError if Go etcd would reject the bytes as malformed.
+   */
   proposeCall(field: number, request: Uint8Array, call: UnaryCall, caller: Caller | null): void {
     if (this.redirects.takes(call, "write", request)) return;
     const canonical = canonicalRequest(field, request);
@@ -170,7 +161,18 @@ export class GrpcMember implements ServedMember {
     this.replica.proposals.propose(field, canonical, waiter, nowMs, checked);
   }
 
-  propose: ServedMember["propose"] = (field, request, settled, isWanted = () => true) => {
+  /**
+   * Proposes an internal request and calls `settled` once. If the request has to wait for a leader,
+   * it is proposed only if the caller still needs it when a leader is available.
+   */
+  propose(
+    field: number,
+    request: Uint8Array,
+    settled: (
+      ...outcome: [error: RequestError, response: null] | [error: null, response: StoreResponse]
+    ) => void,
+    isWanted: () => boolean = () => true,
+  ): void {
     const waiter = new CallbackWaiter({
       isWanted,
       settled: ({ error, response }) => {
@@ -180,15 +182,14 @@ export class GrpcMember implements ServedMember {
       failed: (error) => settled(error, null),
     });
     this.replica.proposals.propose(field, request, waiter);
-  };
-
-  proposeKeyspace(...request: Parameters<KeyspaceWriting["propose"]>): void {
-    this.replica.keyspace.propose(...request);
   }
 
-  get canReadNow(): boolean {
-    return this.replica.reads.canReadNow;
-  }
+  /**
+   * See `Reading.afterReadIndex`.
+   * @param call - a call without effects so far. An isolated member may redirect it instead of
+   *   calling back.
+   * @param request - see `Redirects.takes`.
+   */
   afterReadIndex(
     callback: (error: RequestError | null) => void,
     call?: UnaryCall,
@@ -208,108 +209,21 @@ export class GrpcMember implements ServedMember {
     }, call);
   }
 
-  // Members and leases -----------------------------------------------------------------------
-
-  members(): ReturnType<ServedMember["members"]> {
-    return this.replica.membership.list();
-  }
-  get isReconfigurationStrict(): boolean {
-    return this.replica.membership.isStrict;
-  }
-  reconfigurationView(): ReturnType<ServedMember["reconfigurationView"]> {
-    return this.replica.membership.view();
-  }
-  proposeChange(...change: Parameters<ServedMember["proposeChange"]>): () => void {
-    return this.replica.membership.propose(...change);
-  }
-  promote(...requested: Parameters<ServedMember["promote"]>): ReturnType<ServedMember["promote"]> {
-    return this.replica.promote(...requested);
-  }
-  transferLeadership(target: bigint, done: () => void): () => void {
-    return this.replica.transferLeadership(target, done);
-  }
-  get transferTarget(): bigint | null {
-    return this.replica.transferTarget;
-  }
-  get votersCount(): number {
-    return this.store.members.list.filter(({ isLearner }) => !isLearner).length;
-  }
-  nextLeaseId(): bigint {
-    return this.replica.nextLeaseId();
-  }
-
-  // Maintenance ------------------------------------------------------------------------------
-
+  /**
+   * Returns whether the quota allows a write of `costBytes`. If it does not, raises the NOSPACE
+   * alarm through the Raft log.
+   */
   admitWrite(costBytes: number): boolean {
     const usesHeap = this.settings.isInMemory === true && costBytes > 0;
     if (usesHeap && !this.heap.admits("data", costBytes)) return false;
     return this.replica.maintenance.admitWrite(costBytes);
   }
-  exportDatabase(
-    signal?: AbortSignal,
-    withV2?: boolean,
-  ): ReturnType<ServedMember["exportDatabase"]> {
-    return this.replica.maintenance.exportDatabase(signal, withV2);
-  }
-  defragment(): Promise<void> {
-    return this.replica.maintenance.defragment();
-  }
-  drainCompaction(): Promise<void> {
-    return this.replica.maintenance.drainCompaction();
-  }
-  whenCompacted(revision: number, done: () => void): void {
-    this.replica.maintenance.whenCompacted(revision, done);
-  }
-  wakeCatchUp(): void {
-    this.replica.maintenance.wakeCatchUp();
-  }
 
-  // State ------------------------------------------------------------------------------------
-
+  /** The current monotonic time. */
   get nowMs(): number {
     return this.#clock.monotonicMs();
   }
   get wallMs(): number {
     return this.#clock.wallMs();
-  }
-  get isLeader(): boolean {
-    return this.replica.leadership.isLeader;
-  }
-  get hasLeader(): boolean {
-    return this.replica.leadership.hasLeader;
-  }
-  get isLearner(): boolean {
-    return this.replica.leadership.isLearner;
-  }
-  get expectsLeader(): boolean {
-    return this.replica.leadership.expectsLeader;
-  }
-  get appliedTerm(): number {
-    return this.store.appliedTerm;
-  }
-  get pendingProposalsCount(): number {
-    return this.replica.proposals.pendingCount;
-  }
-  get mayHaveGoBefore37(): boolean {
-    return this.replica.mayHaveGoBefore37;
-  }
-
-  get quotaBackendBytes(): number {
-    return this.replica.quotaBackendBytes;
-  }
-  get maxRequestBytes(): number {
-    return this.settings.maxRequestBytes;
-  }
-  get maxTxnOps(): number {
-    return this.settings.maxTxnOps;
-  }
-  get versions(): ServedMember["versions"] {
-    return this.replica.versions;
-  }
-  status(): MemberStatus {
-    return this.replica.status;
-  }
-  raftStatus(): ReturnType<Member["raftStatus"]> {
-    return this.replica.raftStatus();
   }
 }

@@ -10,8 +10,10 @@ import { RequestError } from "@kvorum/proto";
 import { type ApplyOutcome, EntryParser, RequestField } from "@kvorum/store";
 import type { Callers } from "../auth/callers.ts";
 
-export interface ReproposingMember extends Pick<Member, "mayHaveGoBefore37" | "requestTimeoutMs"> {
-  readonly replica: { readonly proposals: Pick<Member["proposals"], "propose"> };
+export interface ReproposingMember {
+  readonly replica: Pick<Member, "mayHaveGoBefore37" | "requestTimeoutMs"> & {
+    readonly proposals: Pick<Member["proposals"], "propose">;
+  };
   readonly callers: Pick<Callers, "renewed">;
   readonly timers: Timers;
   readonly nowMs: number;
@@ -60,13 +62,13 @@ export class ReproposingWaiter implements Waiter {
 
   /** @throws RequestError if the credentials are no longer valid. */
   #proposeAgain(data: Uint8Array): boolean {
-    const { callers, replica, timers, nowMs, requestTimeoutMs, mayHaveGoBefore37 } = this.#member;
-    const remainingMs = this.#proposedMs + requestTimeoutMs - nowMs;
+    const { callers, replica, timers, nowMs } = this.#member;
+    const remainingMs = this.#proposedMs + replica.requestTimeoutMs - nowMs;
     if (remainingMs <= 0 || !this.isWanted) return false;
     const entry = new EntryParser();
     entry.parse(data);
     // The checks of `proposeMixedTxn` are outdated too, and without them the members could diverge.
-    if (entry.field === RequestField.TXN && mayHaveGoBefore37) return false;
+    if (entry.field === RequestField.TXN && replica.mayHaveGoBefore37) return false;
     const caller = callers.renewed(this.#call, entry.caller);
     if (caller === null) return false;
     this.#timer ??= timers.after(remainingMs, () => this.failed(new RequestError("Timeout")));
