@@ -576,6 +576,10 @@ class StreamWatcher implements WatchSink {
     this.wantsProgress = request.progressNotify;
   }
 
+  get isFull(): boolean {
+    return this.#stream.isBlocked;
+  }
+
   deliver(watcher: Watcher, batch: WatchBatch): boolean {
     const stream = this.#stream;
     if (!stream.permits(this.#id, this, watcher)) return false;

@@ -133,6 +133,10 @@ export class ModelSink implements WatchSink {
   /** Called during each accepted delivery. */
   onDeliver: ((watcher: Watcher) => void) | null = null;
 
+  get isFull(): boolean {
+    return this.room <= 0;
+  }
+
   deliver(watcher: Watcher, batch: WatchBatch): boolean {
     if (this.room <= 0) return false;
     this.room--;

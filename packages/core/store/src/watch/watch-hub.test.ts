@@ -485,3 +485,16 @@ test("publish() rejects out-of-order revisions and reentrant calls from a sink",
   f.hub.publish(events);
   assert.throws(() => f.hub.publish(events), /revision 2 published after 2/);
 });
+
+test("watchers that share a slow sink read the history together", () => {
+  const scansWithRoom = (room: number): number => {
+    const f = new Fixture();
+    for (let i = 0; i < 20_000; i++) f.write([`p${i % 40}/`, "v"]);
+    for (let i = 0; i < 40; i++) f.watchPrefix(`p${i}/`, { startRevision: 2 });
+    do f.sink.room = room;
+    while (f.catchUp() !== "idle");
+    assert.equal(f.hub.counters.eventsTotal, 20_000);
+    return f.history.scansCount;
+  };
+  assert.equal(scansWithRoom(3), scansWithRoom(Number.POSITIVE_INFINITY));
+});

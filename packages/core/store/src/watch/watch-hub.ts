@@ -29,6 +29,7 @@ import { HeldEvents } from "./held-events.ts";
 import { LiveBatches } from "./live-batches.ts";
 import {
   CATCH_UP_EXAMINED,
+  CATCH_UP_FIRST_COME_PASSES,
   CATCH_UP_SCANNED_EVENTS,
   CATCH_UP_STEP_EVENTS,
   CATCH_UP_WATCHERS,
@@ -68,7 +69,7 @@ export interface WatchOptions {
 }
 
 /**
- * The work left after `catchUp`: none ("idle"), only rejected batches ("blocked"), or history to
+ * The work left after `catchUp`: none ("idle"), only watchers with full sinks ("blocked"), or history to
  * read ("behind").
  */
 export type CatchUpState = "idle" | "blocked" | "behind";
@@ -118,7 +119,7 @@ export class WatchHub implements RevisionSink {
   readonly #behind = new WatcherQueue();
   readonly #blocked = new WatcherQueue();
   #nextRevision: number;
-  #isTurnOfLowest = false;
+  #passesCount = 0;
   #watchersCount = 0;
   #eventsTotal = 0;
   #rejectedEventsCount = 0;
@@ -519,10 +520,11 @@ export class WatchHub implements RevisionSink {
     for (let n = Math.min(this.#blocked.size, CATCH_UP_WATCHERS); n > 0; n--) {
       const watcher = this.#blocked.take();
       if (watcher === undefined) break;
-      const batch = watcher.rejected!;
+      const batch = watcher.rejected;
       // Keep the watcher out of all queues while the sink runs, because the sink may cancel it.
       watcher.state = WatcherState.arriving;
-      const isTaken = watcher.sink.deliver(watcher, batch);
+      const { sink } = watcher;
+      const isTaken = batch === null ? sink.isFull !== true : sink.deliver(watcher, batch);
       if (this.#isStill(watcher, WatcherState.gone)) continue;
       if (!isTaken) {
         watcher.state = WatcherState.blocked;
@@ -530,7 +532,7 @@ export class WatchHub implements RevisionSink {
         continue;
       }
       hasProgress = true;
-      this.#eventsTotal += batch.eventsCount;
+      this.#eventsTotal += batch?.eventsCount ?? 0;
       this.#releaseRejected(watcher);
       this.#place(watcher);
     }
@@ -575,7 +577,6 @@ export class WatchHub implements RevisionSink {
    * revisions. If no pass is started, the return value indicates whether any progress was made.
    */
   #beginPass(): boolean {
-    const participants: Watcher[] = [];
     const compactRevision = this.#history.compactRevision;
     let hasProgress = false;
     let first = this.#takeBehind();
@@ -591,17 +592,25 @@ export class WatchHub implements RevisionSink {
       this.#place(first);
       return true;
     }
-    participants.push(first);
-    const fromRevision = first.nextRevision;
+    const nearby = [first];
     this.#behind.takeWithin(
       {
-        from: fromRevision,
-        to: fromRevision + this.#scannedEvents - 1,
+        from: first.nextRevision,
+        to: first.nextRevision + this.#scannedEvents - 1,
         maxTaken: CATCH_UP_WATCHERS,
         maxExamined: CATCH_UP_EXAMINED,
       },
-      participants,
+      nearby,
     );
+    const participants: Watcher[] = [];
+    for (const watcher of nearby) {
+      if (watcher.sink.isFull === true) {
+        watcher.state = WatcherState.blocked;
+        this.#blocked.push(watcher);
+      } else participants.push(watcher);
+    }
+    if (participants.length === 0) return true;
+    const fromRevision = Math.min(...participants.map(({ nextRevision }) => nextRevision));
     const pass = new CatchUpPass(this.#history, this.#stepEvents, this.#scannedEvents);
     for (const watcher of participants) {
       watcher.state = WatcherState.arriving;
@@ -631,7 +640,7 @@ export class WatchHub implements RevisionSink {
         running.servedCount++;
         continue;
       }
-      yield* pass.prepare(watcher);
+      if (watcher.nextRevision < pass.endRevision) yield* pass.prepare(watcher);
       running.servedCount++;
       if (this.#isStill(watcher, WatcherState.gone)) continue;
       if (watcher.nextRevision >= pass.endRevision) {
@@ -656,14 +665,13 @@ export class WatchHub implements RevisionSink {
   }
 
   /**
-   * Picks the next lagging watcher. Passes alternate between two policies. The first policy picks
-   * the watcher that is furthest behind. As that watcher advances, other watchers join its passes
-   * and share the cost of reading. The second policy is first come, first served, so that a watcher
-   * that is far behind does not starve the others.
+   * Picks the next lagging watcher. Most passes pick the watcher that is furthest behind. As that
+   * watcher advances, other watchers join its passes and share the cost of reading. The other passes
+   * are first come, first served, so that a watcher that is far behind does not starve the others.
    */
   #takeBehind(): Watcher | undefined {
-    this.#isTurnOfLowest = !this.#isTurnOfLowest;
-    return this.#isTurnOfLowest ? this.#behind.takeLowest(CATCH_UP_EXAMINED) : this.#behind.take();
+    const isFirstCome = ++this.#passesCount % CATCH_UP_FIRST_COME_PASSES === 0;
+    return isFirstCome ? this.#behind.take() : this.#behind.takeLowest(CATCH_UP_EXAMINED);
   }
 
   #endCompacted(watcher: Watcher, compactRevision: number): void {

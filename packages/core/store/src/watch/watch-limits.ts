@@ -49,6 +49,12 @@ export const CATCH_UP_BYTES = 1_048_576;
 export const CATCH_UP_EXAMINED = 4096;
 
 /**
+ * One pass in this many serves the watcher that has waited longest. The watchers that are further
+ * behind will read the same revisions again.
+ */
+export const CATCH_UP_FIRST_COME_PASSES = 4;
+
+/**
  * Maximum total bytes of rejected batches that are kept for a retry. A shared batch is counted once
  * for each watcher. Above this limit, a rejected batch is dropped and its events are later read
  * again from the history. That is slower, but loses no events.

@@ -73,7 +73,8 @@ export class WatchTable {
 
   /** Appends to `out` every range that holds the key. */
   collect(key: string, out: WatchRange[]): void {
-    const exact = this.#exact.get(key);
+    // A lookup hashes the key even if the map is empty.
+    const exact = this.#exact.size === 0 ? undefined : this.#exact.get(key);
     if (exact !== undefined) out.push(exact);
     this.#ranges.collect(key, out);
   }

@@ -8,7 +8,7 @@
  *            view; it is a member of its view
  *   future   its start revision has not been reached; it is in the hub's heap
  *   behind   needs events from the history; it is in the hub's behind queue
- *   blocked  its sink rejected a batch, which is kept; it is in the hub's blocked queue
+ *   blocked  its sink is full, or rejected a batch, which is kept; it is in the hub's blocked queue
  *   arriving was created during a delivery, or caught up while a revision is being gathered;
  *            it is placed immediately afterwards
  *   gone     was canceled or overtaken by a compaction; this state is final
@@ -90,6 +90,11 @@ export interface WatchBatch {
  * or `catchUp`. It must not throw.
  */
 export interface WatchSink {
+  /**
+   * Whether the sink would reject any batch. The hub then reads no history for its watchers, so that
+   * they resume together and share one pass.
+   */
+  readonly isFull?: boolean;
   /**
    * Returns true if the batch was accepted, or false if the sink is full and accepted none of it.
    * In that case the hub keeps the watcher's position and offers the same events again from
