@@ -26,7 +26,7 @@ export function* deleteRange(
   let isDeferred = false;
   const deleteKey = (id: number): boolean => {
     const before = writer.position;
-    isDeferred = prevKv && reads.isSpent;
+    isDeferred ||= prevKv && reads.isSpent;
     mvcc.delete(id, prevKv && !isDeferred ? PREVIOUS : 0);
     reads.charge(writer.position - before);
     budget.records--;
@@ -42,13 +42,10 @@ export function* deleteRange(
     if (id >= 0 && index.isLive(id)) deleteKey(id);
     previous = [writer.finish()];
   } else {
-    const scan = scanKeys(
-      index,
-      requestedRange(key, rangeEnd),
-      mvcc.readRevision,
-      budget,
-      deleteKey,
-    );
+    const range = requestedRange(key, rangeEnd);
+    // Records that are read before the response is deferred would be read twice.
+    isDeferred = prevKv && reads.isTooLong(range);
+    const scan = scanKeys(index, range, mvcc.readRevision, budget, deleteKey);
     previous = yield* collectOutput(scan, writer);
   }
   if (deleted === 0) return [];

@@ -7,6 +7,7 @@
 
 import { EMPTY_BYTES } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
+import type { KeyRange } from "../mvcc/key-index.ts";
 import type { MvccStore } from "../mvcc/mvcc-store.ts";
 import { WRITE_READ_SLICES } from "../read-limits.ts";
 import type { PinnedRange } from "./pinned-range.ts";
@@ -50,6 +51,12 @@ export class WriteReads {
   /** Whether further reads must be deferred. */
   get isSpent(): boolean {
     return this.#remainingBytes < 0;
+  }
+
+  /** Whether `range` has so many index entries that a read of it would be deferred. */
+  isTooLong(range: KeyRange): boolean {
+    const maxEntries = WRITE_READ_SLICES * this.#mvcc.readSizes.sliceKeys;
+    return this.#mvcc.index.entriesIn(range, maxEntries) === maxEntries;
   }
 
   charge(bytes: number): void {
