@@ -42,6 +42,8 @@ export interface LeaseCommands extends LeaseAttachments {
   keysOf(id: bigint): readonly string[];
   /** Returns the number of attached keys, or 0 if the lease does not exist. */
   keysCount(id: bigint): number;
+  /** Returns a range that contains the keys of a lease with many keys. It may differ between members. */
+  keySpan(id: bigint): { readonly begin: string; readonly end: string };
   /**
    * Lists the attached keys in unspecified order, yielding after every `stepKeys` keys. No key may
    * be attached until the generator finishes.

@@ -147,6 +147,32 @@ test("a lease with many keys is revoked incrementally, deleting its keys in one 
   assert.deepEqual(twins.sliced.hashKv(0), twins.whole.hashKv(0));
 });
 
+for (const othersCount of [0, 3, 200]) {
+  test(`a lease's keys are deleted in key order from among ${othersCount} other keys`, () => {
+    const twins = new Twins();
+    // The IDs differ in only one half.
+    const [id, ...otherIds] = [-0x7_0000_0009n, -0x7_0000_0008n, -0x6_0000_0009n];
+    for (const ID of [id!, ...otherIds]) twins.apply({ leaseGrant: { ID, TTL: 60 } });
+    for (const name of ["z", "a", "m\xff", "gone", "moved", "m"]) twins.put(name, name, id);
+    twins.apply({ deleteRange: { key: bytes("gone") } });
+    twins.put("moved", "", otherIds[0]);
+    for (let i = 0; i < othersCount; i++) twins.put(`k${i}`, "", otherIds[i % 3]);
+    twins.apply({ leaseRevoke: { ID: id! } });
+    assert.equal(twins.sliced.range("a", ALL).count, othersCount + 1);
+    assert.deepEqual(twins.sliced.hashKv(0), twins.whole.hashKv(0));
+  });
+}
+
+test("revoking a lease keeps a key that names its ID without being attached", () => {
+  const twins = new Twins();
+  twins.apply({ leaseGrant: { ID: 7n, TTL: 60 } });
+  for (const name of ["a", "b", "c", "d", "e"]) twins.put(name, name, 7n);
+  // A restore leaves a key in this state if its lease is missing.
+  for (const { store } of [twins.whole, twins.sliced]) store.lessor.detach(7n, "b");
+  twins.apply({ leaseRevoke: { ID: 7n } });
+  assert.deepEqual(twins.sliced.list("a", ALL), ["b=b@3"]);
+});
+
 test("watchers receive an incrementally written revision in full, whenever they were created", () => {
   const twins = new Twins();
   for (let i = 0; i < 9; i++) twins.put(`k${i}`, "v");

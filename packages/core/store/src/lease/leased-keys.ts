@@ -7,10 +7,16 @@
  * the event loop for 0.1 s at a million keys.
  */
 
+/** The latin1 keys from `begin` (inclusive) to `end` (exclusive). */
+export interface KeySpan {
+  readonly begin: string;
+  readonly end: string;
+}
+
 /** Ranges of latin1 keys, such as a user's permissions. */
 export interface KeyRanges {
   containsKey(key: string): boolean;
-  contains(span: { readonly begin: string; readonly end: string }): boolean;
+  contains(span: KeySpan): boolean;
 }
 
 /** The key count at which the set is sharded, and the number of shards (a power of two). */
@@ -25,6 +31,11 @@ export class LeasedKeys {
   #highest = "";
   /** Cached ranges known to contain every key. */
   #surrounding: KeyRanges | null = null;
+
+  /** A range that contains every key. */
+  get span(): KeySpan {
+    return { begin: this.#lowest, end: `${this.#highest}\0` };
+  }
 
   has(key: string): boolean {
     return this.#setOf(key).has(key);
@@ -64,7 +75,7 @@ export class LeasedKeys {
   /** @param ranges - must be immutable, because the result is cached by identity. */
   areIn(ranges: KeyRanges): boolean {
     if (this.#surrounding === ranges) return true;
-    if (!ranges.contains({ begin: this.#lowest, end: `${this.#highest}\0` })) {
+    if (!ranges.contains(this.span)) {
       for (const key of this) if (!ranges.containsKey(key)) return false;
     }
     this.#surrounding = ranges;

@@ -38,7 +38,7 @@ import {
 } from "./lease-limits.ts";
 import { idsInOrder } from "./lease-order.ts";
 import { LeaseTable } from "./lease-table.ts";
-import { type KeyRanges, LeasedKeys } from "./leased-keys.ts";
+import { type KeyRanges, type KeySpan, LeasedKeys } from "./leased-keys.ts";
 import { packKeys } from "./packed-keys.ts";
 import { EndSpread } from "./spread.ts";
 
@@ -236,6 +236,12 @@ export class Lessor implements LeaseCommands {
     const keys = row < 0 ? undefined : this.#keys[row];
     if (keys === undefined) return 0;
     return typeof keys === "string" ? 1 : keys.size;
+  }
+
+  keySpan(id: bigint): KeySpan {
+    const keys = this.#keys[this.#table.find(id)];
+    assert(keys instanceof LeasedKeys, "a lease with few keys has no span");
+    return keys.span;
   }
 
   *keysInSteps(id: bigint, stepKeys: number): Generator<void, readonly string[]> {

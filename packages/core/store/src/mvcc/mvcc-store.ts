@@ -399,10 +399,8 @@ export class MvccStore implements HistoryReader {
    * Deletes a leased key without detaching it from its lease, because the lease and all of its keys
    * are about to be removed.
    */
-  deleteLeased(key: string): void {
-    const bytes = latin1ToBytes(key);
+  deleteLeased(id: number): void {
     this.counters.deletesTotal++;
-    const id = this.index.find(bytes, 0, bytes.length);
     assert(id >= 0 && this.index.isLive(id), "a lease has a key that does not exist");
     this.#writeTombstone(id);
   }
