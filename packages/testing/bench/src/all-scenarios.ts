@@ -32,6 +32,7 @@ import { memberCountScenarios } from "./scenarios/member-counts.ts";
 import { memoryScenario } from "./scenarios/memory.ts";
 import { mutualTlsScenarios } from "./scenarios/mutual-tls.ts";
 import { plainApiScenarios } from "./scenarios/plain-api.ts";
+import { recoveryScenarios } from "./scenarios/recovery.ts";
 import type { Scenario } from "./scenarios/scenario.ts";
 import { slowDiskScenarios } from "./scenarios/slow-disk.ts";
 import { stalledDiskScenarios } from "./scenarios/stalled-disk.ts";
@@ -48,6 +49,7 @@ export const allScenarios: readonly Scenario[] = [
   goClientRangeScenario,
   idleScenario,
   ...catchUpScenarios,
+  ...recoveryScenarios,
   memoryScenario,
   ...slowDiskScenarios,
   ...lostLeaderScenarios,

@@ -43,6 +43,7 @@ export const DEFAULT_CASES: readonly string[] = [
   "watch 100x10",
   "idle",
   "cluster catch-up by snapshot",
+  "recovery",
   "backup",
   "audit log",
   "slow disk on the leader",

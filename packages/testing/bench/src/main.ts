@@ -54,7 +54,7 @@ Compares Kvorum with the etcd on PATH, and optionally with a previous release.
   --warm-up N           seconds of unmeasured load before each load case (default 1)
   --keys N              keys in the store of the load cases (default 100000)
   --catch-up-entries N  entries that a member misses in the catch-up cases (default 100000)
-  --memory-keys N       keys in the memory case (default 500000)
+  --memory-keys N       keys in the memory and recovery cases (default 500000)
   --peer-rtt MS         round-trip delay between the members of every cluster
   --peer-mbit N         bandwidth of each peer link, in Mbit/s
   --client-rtt MS       round-trip delay to the client, in the range, page, put and watch cases

@@ -36,6 +36,24 @@ export function fill({ options }: ScenarioSite, member: ClusterMember): Promise<
   });
 }
 
+export function start(member: ClusterMember): Promise<void> {
+  member.launch();
+  return member.serving(LIMIT_MS);
+}
+
+/** The arguments with which `etcdutl` restores `file` into the data directory of `member`. */
+export function restoreArguments(file: string, member: ClusterMember): string[] {
+  return [
+    "snapshot",
+    "restore",
+    file,
+    `--name=${member.name}`,
+    `--data-dir=${member.dataDirectory}`,
+    `--initial-cluster=${member.bootstrap.initialCluster}`,
+    `--initial-advertise-peer-urls=${member.peerUrl}`,
+  ];
+}
+
 export async function revisionOf(member: ClusterMember): Promise<number> {
   return (await member.status(LIMIT_MS)).header!.revision;
 }

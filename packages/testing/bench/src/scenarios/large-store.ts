@@ -8,7 +8,7 @@ import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { type ClusterMember, findProgram } from "@kvorum/testkit";
+import { findProgram } from "@kvorum/testkit";
 import { LoadError } from "../load-run.ts";
 import { keyOf } from "../request-bodies.ts";
 import { putDuring } from "./background-puts.ts";
@@ -22,8 +22,10 @@ import {
   LIMIT_MS,
   reached,
   requireEqual,
+  restoreArguments,
   revisionOf,
   SHAPE,
+  start,
 } from "./large-store-fixture.ts";
 import { etcdctlOf, type Scenario, type ScenarioSite } from "./scenario.ts";
 
@@ -56,11 +58,6 @@ async function routineWork(site: ScenarioSite) {
     physical: true,
   });
   return { cluster, member, figures };
-}
-
-function start(member: ClusterMember): Promise<void> {
-  member.launch();
-  return member.serving(LIMIT_MS);
 }
 
 const newMember: Scenario = {
@@ -99,17 +96,7 @@ const backupAndRestore: Scenario = {
     );
     await member.kill();
     rmSync(member.dataDirectory, { recursive: true });
-    await figures.time("restore", () =>
-      run(etcdutl, [
-        "snapshot",
-        "restore",
-        file,
-        `--name=${member.name}`,
-        `--data-dir=${member.dataDirectory}`,
-        `--initial-cluster=${member.bootstrap.initialCluster}`,
-        `--initial-advertise-peer-urls=${member.peerUrl}`,
-      ]),
-    );
+    await figures.time("restore", () => run(etcdutl, restoreArguments(file, member)));
     rmSync(file);
     await figures.time("startup after the restore", () => start(member));
     requireEqual([hash, await hashOf(member)]);
