@@ -4,13 +4,15 @@
  * that etcd defines for its clients, and `rpc error: code = ... desc = ...` for all other errors.
  */
 
-import { type ErrorCode, errorTable, GrpcStatus, grpcStatusName } from "@kvorum/proto";
+import {
+  codeOfWireError,
+  type ErrorCode,
+  errorTable,
+  GrpcStatus,
+  grpcStatusName,
+} from "@kvorum/proto";
 import { ConnectionError } from "./connection-error.ts";
 import { shareIdentity } from "./shared-identity.ts";
-
-const codesByText: ReadonlyMap<string, ErrorCode> = new Map(
-  (Object.keys(errorTable) as ErrorCode[]).map((code) => [errorTable[code].text, code]),
-);
 
 /** Errors with the `etcdserver:` prefix that etcd's Go client does not map. */
 const UNMAPPED: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
@@ -90,7 +92,7 @@ export function errorFromStatus(options: {
   cause?: unknown;
 }): ClientError {
   const { status, description } = options;
-  const code = codesByText.get(description) ?? "Other";
+  const code = codeOfWireError(description) ?? "Other";
   const isPlain = code !== "Other" && description.startsWith("etcdserver: ") && !UNMAPPED.has(code);
   // Only a server's validation returns InvalidArgument, as for a value that violates a schema.
   const outcome =

@@ -487,6 +487,13 @@ export const errorTable = {
 
 export type ErrorCode = keyof typeof errorTable;
 
+const codesByText: ReadonlyMap<string, ErrorCode> = new Map(
+  (Object.keys(errorTable) as ErrorCode[]).map((code) => [errorTable[code].text, code]),
+);
+
+/** Identifies an error in a protocol message, which carries no code. Elsewhere, pass the code along. */
+export const codeOfWireError = (message: string): ErrorCode | undefined => codesByText.get(message);
+
 /**
  * An expected request failure. It is counted in metrics, but never logged as a member error. To
  * identify an error, compare `code` rather than the message.

@@ -5,6 +5,7 @@
 
 export { canonicalEncoding } from "./canonical.ts";
 export {
+  codeOfWireError,
   type ErrorCode,
   errorTable,
   GrpcStatus,

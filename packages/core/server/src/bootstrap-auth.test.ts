@@ -65,7 +65,7 @@ test("a password with surrounding whitespace is rejected until root exists", asy
 
 test("a step that times out on a slow host is retried, unless the member is stopping", () => {
   const retries = (code: keyof typeof errorTable) =>
-    isTransient({ status: errorTable[code].status, message: errorTable[code].text });
+    isTransient({ status: errorTable[code].status, code });
   const codes = ["ContextDeadlineExceeded", "Timeout", "Stopped", "PermissionDenied"] as const;
   assert.deepEqual(codes.map(retries), [true, true, false, false]);
 });

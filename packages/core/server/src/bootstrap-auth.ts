@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs";
 import { decodeTextFile, MEMBER_REQUESTER, type Timers } from "@kvorum/base";
 import type { GrpcRoutes } from "@kvorum/http2";
-import { errorTable, GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
+import { GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
 import type { Logger } from "@kvorum/telemetry";
 import type { GrpcMember } from "./calls/grpc-member.ts";
 import { LocalCall, LocalCallError } from "./calls/local-call.ts";
@@ -115,10 +115,7 @@ export async function enableAuthAtBootstrap(
   logger.info("enabled authentication for --root-password-file");
 }
 
-export function isTransient({
-  status,
-  message,
-}: Pick<LocalCallError, "status" | "message">): boolean {
+export function isTransient({ status, code }: Pick<LocalCallError, "status" | "code">): boolean {
   if (status === GrpcStatus.DeadlineExceeded) return true;
-  return status === GrpcStatus.Unavailable && message !== errorTable.Stopped.text;
+  return status === GrpcStatus.Unavailable && code !== "Stopped";
 }

@@ -1,6 +1,6 @@
 /** Errors of the plain API, as RFC 9457 problem documents. */
 
-import { type ErrorCode, errorTable, GrpcStatus } from "@kvorum/proto";
+import { codeOfWireError, type ErrorCode, errorTable, GrpcStatus } from "@kvorum/proto";
 import { API_PREFIX } from "./limits.ts";
 
 export type Outcome = "did not happen" | "may have happened";
@@ -126,24 +126,33 @@ export function findProblemType(code: string): ProblemType | undefined {
   return isKnown ? typeOf(code as ProblemCode) : undefined;
 }
 
-const codesByText = new Map(
-  Object.entries(errorTable).map(([code, { text }]) => [text as string, code as ErrorCode]),
-);
-
-/**
- * Converts the status of a failed gRPC call to a Problem. A failed read never has an effect,
- * regardless of the error.
- */
 /** The start of the error message of a write that exceeds the quota of a prefix. */
 export const QUOTA_EXCEEDED = "etcdserver: prefix quota exceeded";
 
-export function problemOfCall(
+interface CallError {
+  readonly status: number;
+  readonly message: string;
+  readonly code: ErrorCode | undefined;
+  readonly detail?: string | undefined;
+}
+
+/** Like `problemOfCall`, for an error that a client or another member received. */
+export function problemOfWireError(
   status: number,
   message: string,
   kind: "read" | "write",
-  detail?: string,
 ): Problem {
-  const code = codesByText.get(message);
+  return problemOfCall({ status, message, code: codeOfWireError(message) }, kind);
+}
+
+/**
+ * Converts the error of a failed gRPC call to a Problem. A failed read never has an effect,
+ * regardless of the error.
+ */
+export function problemOfCall(
+  { status, message, code, detail }: CallError,
+  kind: "read" | "write",
+): Problem {
   const known =
     code ?? (message.startsWith(QUOTA_EXCEEDED) ? "QuotaExceeded" : fallbackCodes[status]);
   const ofWrite = code ? errorTable[code].outcome : known ? "did not happen" : "may have happened";

@@ -4,7 +4,7 @@
  */
 
 import { scanUsage } from "@kvorum/feature-kit";
-import { errorTable, type Init, etcdserverpb as pb } from "@kvorum/proto";
+import { type Init, etcdserverpb as pb } from "@kvorum/proto";
 import { type ExtensionHost, LocalCallError } from "@kvorum/server/extension";
 import { kv, type Method, maintenance, pause } from "@kvorum/transport";
 import { type Clearance, defragClearance } from "./defrag-order.ts";
@@ -125,8 +125,7 @@ export class Maintainer {
         await this.#call(kv.compact, { revision });
       } catch (error) {
         // Another member has compacted at least as far.
-        if (!(error instanceof LocalCallError) || error.message !== errorTable.Compacted.text)
-          throw error;
+        if (!(error instanceof LocalCallError) || error.code !== "Compacted") throw error;
       }
     });
   }

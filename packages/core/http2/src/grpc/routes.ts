@@ -101,8 +101,9 @@ export interface UnaryCall extends CallContext {
    * Responds with a non-OK status.
    * @param detail - explains an error whose message must stay fixed because clients compare it. It
    *   is sent in the trailer `kvorum-error-detail`.
+   * @param code - identifies the error to observers and callers in this process. It is not sent.
    */
-  fail(status: number, message: string, detail?: string): void;
+  fail(status: number, message: string, detail?: string, code?: string): void;
 }
 
 /** A call with any number of messages in both directions. */
@@ -137,7 +138,7 @@ export interface StreamCall extends CallContext {
   /** Finishes the call with status OK after all queued messages. */
   end(): void;
   /** Finishes the call with a non-OK status after all queued messages. */
-  fail(status: number, message: string, detail?: string): void;
+  fail(status: number, message: string, detail?: string, code?: string): void;
 }
 
 export type UnaryHandler = (request: Uint8Array, call: UnaryCall) => void;

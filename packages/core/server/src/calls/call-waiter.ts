@@ -5,6 +5,7 @@ import type { LargeReads, Member, Waiter } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
 import type { ApplyOutcome } from "@kvorum/store";
 import type { RequestTiming } from "../metrics/request-timing.ts";
+import { failWith } from "../redirects/fail-with.ts";
 import type { Redirects } from "../redirects/redirects.ts";
 import type { ResponseHeaders } from "./response-header.ts";
 
@@ -81,13 +82,12 @@ export class CallWaiter implements Waiter {
   #readsEnded(failure: unknown): void {
     if (failure === null) return;
     if (!(failure instanceof RequestError)) this.#member.fail(failure);
-    const { status, message } = new RequestError("Timeout");
-    this.#call.fail(status, message);
+    failWith(this.#call, new RequestError("Timeout"));
   }
 
   failed(error: RequestError): void {
     if (error.code === "Redirected") this.#member.redirects.redirect(this.#call);
-    else this.#call.fail(error.status, error.message);
+    else failWith(this.#call, error);
     this.#observe(false);
   }
 

@@ -5,13 +5,7 @@
  */
 
 import type { CallContext, GrpcRoutes, Peer, StreamCall, UnaryCall } from "@kvorum/http2";
-import {
-  type ErrorCode,
-  errorTable,
-  GrpcStatus,
-  etcdserverpb as pb,
-  RequestError,
-} from "@kvorum/proto";
+import { type ErrorCode, GrpcStatus, etcdserverpb as pb, RequestError } from "@kvorum/proto";
 import { callerOf } from "../redirects/redirects.ts";
 import type { GrpcMember } from "./grpc-member.ts";
 import { OWN_LEASE_TTL_SECONDS } from "./limits.ts";
@@ -85,7 +79,7 @@ export class ComposedCalls {
   ): void {
     work.catch((error: unknown) => {
       if (error instanceof LocalCallError || error instanceof RequestError) {
-        call.fail(statusOf(error, isRetryable), error.message);
+        call.fail(statusOf(error, isRetryable), error.message, undefined, error.code);
         return;
       }
       failCall(this.#member, call, error);
@@ -101,11 +95,8 @@ function errorWhenLost(call: CallContext): ErrorCode | null {
   return hasOptedIn ? "Redirected" : null;
 }
 
-function statusOf(
-  { status, message }: LocalCallError | RequestError,
-  isRetryable: boolean,
-): number {
-  if (isRetryable && message === errorTable.Stopped.text) return GrpcStatus.Unavailable;
+function statusOf({ status, code }: LocalCallError | RequestError, isRetryable: boolean): number {
+  if (isRetryable && code === "Stopped") return GrpcStatus.Unavailable;
   const isOfContext = status === GrpcStatus.Canceled || status === GrpcStatus.DeadlineExceeded;
   return isOfContext ? status : GrpcStatus.Unknown;
 }

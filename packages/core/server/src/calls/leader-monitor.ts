@@ -7,6 +7,7 @@
 import type { TimerHandle, Timers } from "@kvorum/base";
 import type { StreamCall } from "@kvorum/http2";
 import { RequestError } from "@kvorum/proto";
+import { failWith } from "../redirects/fail-with.ts";
 
 /** The number of consecutive checks without a leader after which the streams are closed. */
 const MAX_LEADERLESS_CHECKS = 3;
@@ -65,7 +66,7 @@ export class LeaderMonitor {
     const ending = [...this.#guarded];
     this.#guarded.clear();
     for (const [call, ended] of ending) {
-      call.fail(error.status, error.message);
+      failWith(call, error);
       ended();
     }
   }

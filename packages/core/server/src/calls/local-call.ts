@@ -5,7 +5,7 @@
 
 import { concatBytes, type Requester } from "@kvorum/base";
 import type { CancelReason, Peer, Route, StreamCall, UnaryCall } from "@kvorum/http2";
-import { GrpcStatus } from "@kvorum/proto";
+import { type ErrorCode, GrpcStatus } from "@kvorum/proto";
 import {
   CLAIMED_RESPONSE_FACTOR,
   MAX_LOCAL_QUEUED_BYTES,
@@ -16,6 +16,8 @@ import {
 export class LocalCallError extends Error {
   override readonly name = "LocalCallError";
   readonly status: number;
+  /** Undefined if the error is not in etcd's error table. */
+  readonly code: ErrorCode | undefined;
   readonly detail: string | undefined;
   /** True if the handler succeeded but its response exceeded the caller's `maxResponseBytes`. */
   readonly isResponseTooLarge: boolean;
@@ -26,11 +28,17 @@ export class LocalCallError extends Error {
     {
       isResponseTooLarge = false,
       detail,
-    }: { isResponseTooLarge?: boolean; detail?: string | undefined } = {},
+      code,
+    }: {
+      isResponseTooLarge?: boolean;
+      detail?: string | undefined;
+      code?: ErrorCode | undefined;
+    } = {},
   ) {
     super(message);
     this.isResponseTooLarge = isResponseTooLarge;
     this.status = status;
+    this.code = code;
     this.detail = detail;
   }
 }
@@ -64,6 +72,9 @@ export interface LocalCallOrigin {
   readonly sender?: RemoteSender | undefined;
   metadata(name: string): string | undefined;
 }
+
+const canceled = (): LocalCallError =>
+  new LocalCallError(GrpcStatus.Canceled, "context canceled", { code: "ContextCanceled" });
 
 const noop = (): void => {};
 
@@ -148,7 +159,7 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
       const settle = (): void => {
         const message = this.#responses[0];
         if (message !== undefined) resolve(message);
-        else reject(this.#error ?? new LocalCallError(GrpcStatus.Canceled, "context canceled"));
+        else reject(this.#error ?? canceled());
       };
       this.#wake = settle;
       if (this.isOpen) this.write(request);
@@ -261,9 +272,9 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
     if (this.isOpen) this.#close();
   }
 
-  fail(status: number, message: string, detail?: string): void {
+  fail(status: number, message: string, detail?: string, code?: ErrorCode): void {
     if (!this.isOpen) return;
-    this.#error = new LocalCallError(status, message, { detail });
+    this.#error = new LocalCallError(status, message, { detail, code });
     this.#close();
   }
 

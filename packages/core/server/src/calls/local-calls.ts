@@ -9,7 +9,7 @@
 import { assert, MEMBER_REQUESTER } from "@kvorum/base";
 import type { CallContext, CancelReason, GrpcRoutes, Peer, Route } from "@kvorum/http2";
 import type { RecipeCalls, WatchStart } from "@kvorum/locks";
-import { errorTable, GrpcStatus, type Init, etcdserverpb as pb, RequestError } from "@kvorum/proto";
+import { GrpcStatus, type Init, etcdserverpb as pb, RequestError } from "@kvorum/proto";
 import type { Waiter } from "../auth/callers.ts";
 import type { GrpcMember } from "./grpc-member.ts";
 import { INNER_RETRY_PAUSE_MS, REVOKE_ATTEMPTS } from "./limits.ts";
@@ -150,7 +150,7 @@ export class LocalCalls implements RecipeCalls {
         if (!(error instanceof LocalCallError)) throw error;
         // AuthOldRevision means that users or roles changed after the request was proposed and
         // before it was applied.
-        const isOutdated = error.message === errorTable.AuthOldRevision.text;
+        const isOutdated = error.code === "AuthOldRevision";
         if (!isOutdated && !isRetryable(error)) return;
       }
       await this.#pause();
@@ -205,7 +205,7 @@ function isRetryable(error: unknown): boolean {
   return (
     error instanceof LocalCallError &&
     error.status === GrpcStatus.Unavailable &&
-    error.message !== errorTable.Stopped.text
+    error.code !== "Stopped"
   );
 }
 

@@ -8,6 +8,7 @@
 import type { TimerHandle, Timers } from "@kvorum/base";
 import type { StreamCall } from "@kvorum/http2";
 import { RequestError } from "@kvorum/proto";
+import { failWith } from "../redirects/fail-with.ts";
 
 /** How often closed streams are removed. */
 export const SWEEP_INTERVAL_MS = 5000;
@@ -88,7 +89,6 @@ export class LongLivedStreams {
 
 function end({ call, ended, prepare }: TrackedStream): void {
   prepare?.();
-  const { status, message } = new RequestError("Stopped");
-  call.fail(status, message);
+  failWith(call, new RequestError("Stopped"));
   ended();
 }

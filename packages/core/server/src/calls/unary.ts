@@ -8,6 +8,7 @@ import type { CallContext, GrpcRoutes, StreamCall, UnaryCall } from "@kvorum/htt
 import { DecodeError, GrpcStatus, RequestError } from "@kvorum/proto";
 import { StorageError } from "@kvorum/storage";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
+import { failWith } from "../redirects/fail-with.ts";
 import type { GrpcMember } from "./grpc-member.ts";
 import { InnerCall } from "./local-calls.ts";
 
@@ -130,7 +131,7 @@ export function failCall(
 ): void {
   if (error instanceof RequestError) {
     if (error.code === "Redirected") member.redirects.redirect(call);
-    else call.fail(error.status, error.message);
+    else failWith(call, error);
   } else if (error instanceof DecodeError) {
     call.fail(GrpcStatus.Internal, `grpc: error unmarshalling request: proto: ${error.message}`);
   } else if (error instanceof StorageError && error.code === "in-use") {

@@ -1,6 +1,7 @@
 /** A gRPC call as interceptors see it. */
 
 import type { CallContext, Peer } from "@kvorum/http2";
+import type { ErrorCode } from "@kvorum/proto";
 import type { Callers } from "../auth/callers.ts";
 import type { Principal } from "../auth/identity.ts";
 import { LocalCall } from "../calls/local-call.ts";
@@ -38,8 +39,8 @@ export class CallRequest implements InterceptedRequest {
     return this.#call.deadlineMs;
   }
 
-  reject(status: number, message: string, detail?: string): void {
-    this.#interception.reject(status, message, detail);
+  reject(status: number, message: string, detail?: string, code?: ErrorCode): void {
+    this.#interception.reject(status, message, detail, code);
   }
 
   defer(): () => void {

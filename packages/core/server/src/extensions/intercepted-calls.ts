@@ -14,7 +14,7 @@ import {
   type UnaryCall,
 } from "@kvorum/http2";
 import type { EntryTimes, Waiter } from "@kvorum/member";
-import { GrpcStatus, type RequestError } from "@kvorum/proto";
+import { type ErrorCode, GrpcStatus, type RequestError } from "@kvorum/proto";
 import type { ApplyOutcome } from "@kvorum/store";
 import { InnerCall } from "../calls/local-calls.ts";
 import type { WatcherAccount } from "../services/watch.ts";
@@ -44,7 +44,8 @@ export function interceptRoutes(
     }
     const kept = interception.rejection === null ? new Uint8Array(request) : EMPTY_BYTES;
     interception.onResume = () => {
-      if (!call.isOpen) interception.reject(GrpcStatus.Canceled, "context canceled");
+      if (!call.isOpen)
+        interception.reject(GrpcStatus.Canceled, "context canceled", undefined, "ContextCanceled");
       if (!failIfRejected(observed, interception)) handler(kept, observed);
     };
   };
@@ -71,7 +72,8 @@ export function interceptRoutes(
 }
 
 function failIfRejected(call: UnaryCall | StreamCall, { rejection }: Interception): boolean {
-  if (rejection !== null) call.fail(rejection.status, rejection.message, rejection.detail);
+  if (rejection !== null)
+    call.fail(rejection.status, rejection.message, rejection.detail, rejection.code);
   return rejection !== null;
 }
 
@@ -221,21 +223,21 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
     return this.interception.admitsHistory(sizeBytes);
   }
 
-  fail(status: number, message: string, detail?: string): void {
-    this.finish(status, message);
-    this.call.fail(status, message, detail);
+  fail(status: number, message: string, detail?: string, code?: ErrorCode): void {
+    this.finish(status, message, code);
+    this.call.fail(status, message, detail, code);
   }
 
   /**
    * Reports the outcome. Must run before the call is closed, because afterwards `isOpen` is false
    * whether or not the call was canceled.
    */
-  protected finish(status: number, message = ""): void {
-    this.report(this.isOpen ? status : GrpcStatus.Canceled, message);
+  protected finish(status: number, message = "", code?: ErrorCode): void {
+    this.report(this.isOpen ? status : GrpcStatus.Canceled, message, code);
   }
 
-  protected report(status: number, message = ""): void {
-    this.interception.finished({ status, message, responseBytes: this.responseBytes });
+  protected report(status: number, message = "", code?: ErrorCode): void {
+    this.interception.finished({ status, message, code, responseBytes: this.responseBytes });
   }
 
   protected sent(head: Uint8Array, body: Uint8Array = EMPTY_BYTES): void {
@@ -245,13 +247,13 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
 }
 
 class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryCall {
-  override fail(status: number, message: string, detail?: string): void {
+  override fail(status: number, message: string, detail?: string, code?: ErrorCode): void {
     if (this.isHeld) return;
-    this.finish(status, message);
+    this.finish(status, message, code);
     const hold = this.interception.responseHold();
     this.isHeld = hold !== null;
-    if (hold === null) this.call.fail(status, message, detail);
-    else void hold.then(() => this.call.fail(status, message, detail));
+    if (hold === null) this.call.fail(status, message, detail, code);
+    else void hold.then(() => this.call.fail(status, message, detail, code));
   }
 
   respond(message: Uint8Array): void {

@@ -1,6 +1,6 @@
 /** Applies the interceptors to the v2 HTTP API, which does not go through the gRPC services. */
 
-import { GrpcStatus } from "@kvorum/proto";
+import { type ErrorCode, GrpcStatus } from "@kvorum/proto";
 import type { Principal } from "../auth/identity.ts";
 import { httpStatusOf } from "../gateway/status-response.ts";
 import type { BodyReader, HttpExchange } from "../http/exchange.ts";
@@ -52,8 +52,8 @@ export function interceptHandler(
       peer: { address: exchange.remoteAddress, tlsCommonName: exchange.tlsCommonName },
       header: (name: string) => exchange.header(name),
       principal: () => (isDecided ? principalOf(observed) : null),
-      reject: (status: number, message: string, detail?: string) =>
-        interception.reject(status, message, detail),
+      reject: (status: number, message: string, detail?: string, code?: ErrorCode) =>
+        interception.reject(status, message, detail, code),
       deadlineMs: null,
       defer() {
         exchange.respondsAfterHalfClose = false;

@@ -3,6 +3,7 @@
  * server.
  */
 
+import type { ErrorCode } from "@kvorum/proto";
 import type { KeyOperation } from "../v2/key-admission.ts";
 import type {
   InterceptedRequest,
@@ -108,8 +109,8 @@ export class Interception {
     this.#observers = { observer, onError, next: this.#observers };
   }
 
-  reject(status: number, message: string, detail?: string): void {
-    this.rejection = { status, message, detail };
+  reject(status: number, message: string, detail?: string, code?: ErrorCode): void {
+    this.rejection = { status, message, detail, code };
   }
 
   defer(): () => void {

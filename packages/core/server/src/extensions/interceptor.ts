@@ -2,6 +2,7 @@
 
 import type { Peer } from "@kvorum/http2";
 import type { EntryPhases } from "@kvorum/member";
+import type { ErrorCode } from "@kvorum/proto";
 import type { Principal } from "../auth/identity.ts";
 import type { KeyOperation } from "../v2/key-admission.ts";
 
@@ -47,8 +48,9 @@ export interface InterceptedRequest {
    * message. So may an observer in `v2Operation`, and before it resumes a deferred request.
    *
    * @param detail - explains a `message` that must stay fixed because clients compare it.
+   * @param code - must be passed if `message` is from etcd's error table.
    */
-  reject(status: number, message: string, detail?: string): void;
+  reject(status: number, message: string, detail?: string, code?: ErrorCode): void;
   /**
    * Holds back the current message until the returned function is called. Only an observer may call
    * it, in `received` of a gRPC call or in `v2Operation`. A stream reads no further messages during
@@ -132,6 +134,8 @@ export interface RequestOutcome {
   readonly status: number;
   readonly message: string;
   readonly detail?: string | undefined;
+  /** Set if the error is in etcd's error table. */
+  readonly code?: ErrorCode | undefined;
   /** The total size of the gRPC response messages, or of the body of a v2 response. */
   readonly responseBytes?: number;
   readonly httpStatus?: number;

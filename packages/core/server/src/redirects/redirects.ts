@@ -6,7 +6,8 @@
 import { type Clock, EMPTY_BYTES, type Random, type TimerHandle, type Timers } from "@kvorum/base";
 import type { CallContext, Peer, StreamCall, UnaryCall } from "@kvorum/http2";
 import type { IsolationState, IsolationView, RedirectFilter, RequestOrigin } from "@kvorum/member";
-import { errorTable, isGoClient, REDIRECT_METADATA, RETRY_METADATA } from "@kvorum/proto";
+import { isGoClient, REDIRECT_METADATA, RETRY_METADATA, RequestError } from "@kvorum/proto";
+import { failWith } from "./fail-with.ts";
 import type { Action, CallKind } from "./redirect-policy.ts";
 import { decide, delayMs, RETURNING_AGE, retryWindowMs } from "./redirect-policy.ts";
 import { type Attempts, callId, ReturningCalls } from "./returning-calls.ts";
@@ -151,7 +152,7 @@ export class Redirects {
 
   redirectNow(call: Call): void {
     if (call.isOpen) this.#options.count(call.path.slice(call.path.lastIndexOf("/") + 1));
-    call.fail(errorTable.Redirected.status, errorTable.Redirected.text);
+    failWith(call, new RequestError("Redirected"));
   }
 
   /** Redirects an open call if this member becomes isolated. `untrack` releases it early. */

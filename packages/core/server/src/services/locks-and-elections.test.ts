@@ -239,7 +239,8 @@ test("a stopping member withdraws its waiters, and only they may retry", async (
     assert.deepEqual([status, errorText], [GrpcStatus.Unavailable, stopped]);
   assert.deepEqual(site.keys(), ["jobs/1"]);
 
-  site.member.proposeCall = (_field, _request, call) => call.fail(GrpcStatus.Unavailable, stopped);
+  site.member.proposeCall = (_field, _request, call) =>
+    call.fail(GrpcStatus.Unavailable, stopped, undefined, "Stopped");
   const unlock = await site.call("/v3lockpb.Lock/Unlock", v3lockpb.encodeUnlockRequest({ key }));
   await turns();
   failsWith(unlock, stopped);

@@ -69,7 +69,7 @@ export function appliedListener(auditor: Auditor, logsAll: boolean): AppliedList
     }
     if (event === null) return;
     event.index = entry.Index;
-    if (outcome.error !== null) setError(event, outcome.error.status, outcome.error.message);
+    if (outcome.error !== null) setError(event, outcome.error.status, outcome.error.code);
     auditor.log(event);
   };
 }

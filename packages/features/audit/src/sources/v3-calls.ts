@@ -117,12 +117,12 @@ class CallObserver implements RequestObserver {
     readResponse(this.#event, body);
   }
 
-  finished({ status, message, responseBytes = 0 }: RequestOutcome): void {
+  finished({ status, code, responseBytes = 0 }: RequestOutcome): void {
     const event = this.#event;
     if (this.#isRejected || (status === GrpcStatus.OK && !this.#isSelected)) return;
     event.principal ??= this.#request.principal();
     if (status !== GrpcStatus.OK) {
-      setError(event, status, message);
+      setError(event, status, code);
       // The client canceled the call, but the entry was applied.
       if (this.#isApplied && !COMPOSED.has(event.method)) event.outcome = "applied";
     } else if (event.method === "Authenticate") {
@@ -190,9 +190,9 @@ class WatchObserver implements RequestObserver {
     this.#auditor.log(event);
   }
 
-  finished({ status, message }: RequestOutcome): void {
+  finished({ status, code }: RequestOutcome): void {
     for (const event of this.#pending.splice(0)) {
-      setError(event, status, message);
+      setError(event, status, code);
       this.#auditor.log(event);
     }
   }

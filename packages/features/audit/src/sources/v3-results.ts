@@ -1,46 +1,46 @@
 /** Copies the result of a v3 request to its event. */
 
-import { DecodeError, errorTable, GrpcStatus, etcdserverpb as pb, Reader } from "@kvorum/proto";
+import {
+  codeOfWireError,
+  DecodeError,
+  type ErrorCode,
+  errorTable,
+  GrpcStatus,
+  etcdserverpb as pb,
+  Reader,
+} from "@kvorum/proto";
 import type { AuditEvent, KeyAccess, Transaction } from "../event.ts";
 import { hexId } from "../output/format.ts";
 
-const DENIALS = new Set([
+const DENIALS = new Set<ErrorCode>([
   "AuthFailed",
   "InvalidAuthToken",
   "PermissionDenied",
   "UserEmpty",
-] satisfies (keyof typeof errorTable)[] as string[]);
-
-const errors = new Map<
-  string,
-  { text: string; isDenial: boolean; isAmbiguous: boolean; status: number }
->(
-  Object.entries(errorTable).map(([code, { text, outcome, status }]) => [
-    text,
-    { text, status, isDenial: DENIALS.has(code), isAmbiguous: outcome === "may have happened" },
-  ]),
-);
+]);
 
 /**
  * Records an error in the event. Only the server's fixed error messages are logged, because any
  * other message could quote the request.
  */
-export function setError(event: AuditEvent, status: number, message: string): void {
-  const known = errors.get(message);
+export function setError(event: AuditEvent, status: number, code: ErrorCode | undefined): void {
+  const known = code && errorTable[code];
   event.status = status;
   event.error = known?.text ?? "";
   event.isDenied =
-    known?.isDenial ??
-    (status === GrpcStatus.PermissionDenied || status === GrpcStatus.Unauthenticated);
+    code !== undefined
+      ? DENIALS.has(code)
+      : status === GrpcStatus.PermissionDenied || status === GrpcStatus.Unauthenticated;
   const isInterrupted = status === GrpcStatus.Canceled || status === GrpcStatus.DeadlineExceeded;
   const hasEffect = event.verb !== "watch" && !event.isRoutine && event.method !== "Snapshot";
-  if (hasEffect && (known?.isAmbiguous ?? isInterrupted)) event.outcome = "unknown";
+  if (hasEffect && (known ? known.outcome === "may have happened" : isInterrupted))
+    event.outcome = "unknown";
 }
 
 /** A watch is rejected with a reason such as `rpc error: code = X desc = MESSAGE`. */
 export function setWatchError(event: AuditEvent, reason: string): void {
-  const message = reason.replace(/^rpc error: .*? desc = /, "");
-  setError(event, errors.get(message)?.status ?? GrpcStatus.InvalidArgument, message);
+  const code = codeOfWireError(reason.replace(/^rpc error: .*? desc = /, ""));
+  setError(event, code ? errorTable[code].status : GrpcStatus.InvalidArgument, code);
 }
 
 /** Reads whole fields of a unary response. It skips keys and values instead of decoding them. */

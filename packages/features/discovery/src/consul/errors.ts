@@ -1,7 +1,7 @@
 /** Errors as Consul sends them: a status and one line of plain text. */
 
 import { CatalogError } from "@kvorum/catalog";
-import { Problem, problemOfCall } from "@kvorum/feature-kit";
+import { Problem, problemOfWireError } from "@kvorum/feature-kit";
 import { ClientError } from "@kvorum/transport";
 import { MAX_KV_LIST_BYTES } from "./limits.ts";
 
@@ -34,7 +34,8 @@ const catalogStatuses = {
 /** Returns null for an unexpected error. */
 export function toProblem(error: unknown): Problem | null {
   if (error instanceof CatalogError) return httpError(catalogStatuses[error.code], error.message);
-  if (error instanceof ClientError) return problemOfCall(error.status, error.description, "write");
+  if (error instanceof ClientError)
+    return problemOfWireError(error.status, error.description, "write");
   return error instanceof Problem ? error : null;
 }
 

@@ -2,7 +2,7 @@
  * The gRPC calls that one HTTP request makes to the local member on behalf of the request's sender.
  */
 
-import { errorTable, type Init } from "@kvorum/proto";
+import type { Init } from "@kvorum/proto";
 import {
   type ExtensionHost,
   type Identity,
@@ -158,12 +158,11 @@ export class Calls {
   #convert(error: unknown, kind: "read" | "write", advice = "use the gRPC API"): unknown {
     if (!(error instanceof LocalCallError)) return error;
     if (this.#canceled !== null) return this.#canceled;
-    if (error.message === errorTable.TxnResponseTooLarge.text) {
+    if (error.code === "TxnResponseTooLarge") {
       const detail = `the response would exceed ${maxResponseBytesOf(this.host)} bytes; ${advice}`;
       return new Problem("ResponseTooLarge", detail, { outcome: "did not happen" });
     }
-    if (!error.isResponseTooLarge)
-      return problemOfCall(error.status, error.message, kind, error.detail);
+    if (!error.isResponseTooLarge) return problemOfCall(error, kind);
     const outcome = kind === "read" ? "did not happen" : "may have happened";
     return new Problem("ResponseTooLarge", `${error.message}; ${advice}`, { outcome });
   }

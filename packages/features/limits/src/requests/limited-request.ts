@@ -232,14 +232,20 @@ export class LimitedRequest implements RequestObserver, StoreView {
     // Rejecting the message would close the stream, with all of its watchers.
     if (this.#request.method === WATCH) this.#watchAccount.excess = excess;
     else if (this.#request.isOpen) this.#rejectCaller(excess);
-    else this.#request.reject(GrpcStatus.Canceled, errorTable.ContextCanceled.text);
+    else
+      this.#request.reject(
+        GrpcStatus.Canceled,
+        errorTable.ContextCanceled.text,
+        undefined,
+        "ContextCanceled",
+      );
   }
 
   #rejectCaller(excess: Excess): void {
     this.#state.record(this.#caller, excess, "rejected");
     // Clients recognize this error by its exact text.
     const { text } = errorTable.TooManyRequests;
-    this.#request.reject(GrpcStatus.ResourceExhausted, text, excess.text);
+    this.#request.reject(GrpcStatus.ResourceExhausted, text, excess.text, "TooManyRequests");
   }
 
   /** Checks the limits that are not rates. */

@@ -4,7 +4,13 @@
  */
 
 import { EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
-import { type Calls, isProblem, Problem, principalOf, problemOfCall } from "@kvorum/feature-kit";
+import {
+  type Calls,
+  isProblem,
+  Problem,
+  principalOf,
+  problemOfWireError,
+} from "@kvorum/feature-kit";
 import type * as pb from "@kvorum/proto/etcdserverpb";
 import {
   type ExtensionHost,
@@ -52,7 +58,7 @@ export async function forwardCall<Response>(
     });
   }
   if ("response" in result) return call.decode(result.response);
-  throw problemOfCall(result.status, result.message, call.kind);
+  throw problemOfWireError(result.status, result.message, call.kind);
 }
 
 /** Revokes a simple token on every member. Returns the members on which it may still be valid. */

@@ -5,7 +5,7 @@
  */
 
 import { readFile } from "node:fs/promises";
-import { type Calls, fetchMetrics, Problem, problemOfCall } from "@kvorum/feature-kit";
+import { type Calls, fetchMetrics, Problem, problemOfWireError } from "@kvorum/feature-kit";
 import { errorTable, GrpcStatus } from "@kvorum/proto";
 import type * as pb from "@kvorum/proto/etcdserverpb";
 import type { ServerConfig } from "@kvorum/server/extension";
@@ -65,7 +65,7 @@ export async function callMember<Response>(
     return method.decode(await channel.unary(method.path, method.encode({}), options));
   } catch (error) {
     if (!(error instanceof CallFailure)) throw error;
-    const problem = problemOfCall(error.status, error.message, method.kind);
+    const problem = problemOfWireError(error.status, error.message, method.kind);
     // Go etcd can accept the status call without a login. A 401 would ask a valid caller to sign in.
     if (metadata.length === 0 && CERTIFICATE_REJECTED.has(problem.code))
       throw new Problem("MemberUnreachable", `${url}: ${error.message}${loginAdvice(url, [])}`);

@@ -92,7 +92,7 @@ export class CheckedWrite implements RequestObserver {
   #fail(error: unknown): void {
     const request = this.#request;
     if (error instanceof RequestError) {
-      request.reject(error.status, error.message);
+      request.reject(error.status, error.message, undefined, error.code);
       return;
     }
     if (request.isOpen) this.#enforcer.host.reportFailure("validate a value", error);

@@ -10,8 +10,8 @@ export async function isAuthEnabled(etcd: Etcd): Promise<boolean> {
     await etcd.raw.auth.authenticate({});
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
-    if (error.message.includes("authentication is not enabled")) return false;
-    if (!error.message.includes("authentication failed")) throw error;
+    if (error.code === "AuthNotEnabled") return false;
+    if (error.code !== "AuthFailed") throw error;
   }
   return true;
 }
