@@ -3,7 +3,7 @@
 import { compareBytes, EMPTY_BYTES } from "@kvorum/base";
 import { checkName, checkNodeName } from "@kvorum/catalog";
 import { isRecordRole, type KeyAndRangeEnd, ofPrefix, toRequest } from "@kvorum/feature-kit";
-import { type Field, parseYamlFile } from "@kvorum/feature-kit/yaml-file";
+import { type Field, readYaml } from "@kvorum/feature-kit/yaml";
 import {
   ACCESS_NAMES,
   type AccessState,
@@ -22,7 +22,7 @@ const LOGIN_FIELDS = ["certificate", "passwordFile", "passwordEnv"];
  * @throws Error that names the invalid field.
  */
 export function parseAccessFile(text: string, publishedPrefix: string): AccessState {
-  const file = parseYamlFile(text);
+  const file = readYaml(text);
   file.allow(["catalogPrefix", "roles", "users"]);
   const listingPrefix = file.has("catalogPrefix")
     ? file.get("catalogPrefix").text()

@@ -73,7 +73,7 @@ test("a mistake in the file is named, and never widens access or prints a passwo
     ["roles: {kvorum-schemas: {}}", /built-in/],
     ["users: {a: {password: s3cret}}", /must not hold a password/],
     ["users: {a: {certificate: true, passwordEnv: P}}", /only one of/],
-    ["users:\n  a: {}\n  a: {password: s3cret}", /unique at line 3/],
+    ["users:\n  a: {}\n  a: {password: s3cret}", /^line 3: .*unique/],
   ] as const) {
     assert.throws(
       () => parse(text),

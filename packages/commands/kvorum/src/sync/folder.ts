@@ -4,7 +4,8 @@ import { hash } from "node:crypto";
 import { isAbsolute, join } from "node:path";
 import { type AccessFile, checkAccessFile, readAccessFile } from "@kvorum/access/planner";
 import type { Session } from "@kvorum/feature-kit/command";
-import { type Field, inFile, parseYamlFile, readTextFile } from "@kvorum/feature-kit/yaml-file";
+import { inFile, readTextFile } from "@kvorum/feature-kit/text-files";
+import { type Field, readYaml } from "@kvorum/feature-kit/yaml";
 import {
   type ListedSource,
   problemsOf,
@@ -59,7 +60,7 @@ export function readFolder(session: Session, directory: string): Folder {
 }
 
 function parseManifest(text: string, directory: string) {
-  const file = parseYamlFile(text);
+  const file = readYaml(text);
   file.allow(PARTS);
   const listed = PARTS.filter((name) => file.has(name));
   if (listed.length === 0) throw file.error(`lists none of ${PARTS.join(", ")}`);

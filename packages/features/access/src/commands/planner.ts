@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { DEFAULT_LISTING_PREFIX } from "@kvorum/catalog";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
-import { inFile, readTextFile } from "@kvorum/feature-kit/yaml-file";
+import { inFile, readTextFile } from "@kvorum/feature-kit/text-files";
 import { checkComplete } from "@kvorum/key-formats/export-file";
 import type { Etcd } from "@kvorum/library";
 import type { Client } from "@kvorum/transport";

@@ -66,15 +66,15 @@ test("a policy may have a byte order mark, CRLF line endings or UTF-16 encoding"
 test("a mistake in a policy is an error that locates it", () => {
   for (const [text, message] of [
     ["", /top-level "rules:" list/],
-    ["rules: []\nkind: Policy", /unknown top-level field "kind"/],
+    ["rules: []\nkind: Policy", /line 2: unknown field "kind"/],
     ["rules:\n\t- level: none", /line 2/],
     ["rules: [{level: none, level: digest}]", /unique/],
-    ["rules: [{level: none}, {level: Metadata}]", /rule 2: unknown level "Metadata"/],
-    ["rules: [{users: [a]}]", /"level" is required/],
+    ["rules: [{level: none}, {level: Metadata}]", /line 1: rule 2: level must be one of none, /],
+    ["rules: [{users: [a]}]", /level must be one of/],
     ["rules: [{level: none, prefix: [a]}]", /unknown field "prefix"/],
-    ["rules: [{level: none, users: []}]", /"users" must be a non-empty list/],
-    ["rules: [{level: none, users: a}]", /"users" must be a non-empty list/],
-    ["rules: [{level: none, verbs: [get]}]", /unknown verb "get"/],
+    ["rules: [{level: none, users: []}]", /users must be a non-empty list/],
+    ["rules: [{level: none, users: a}]", /users must be a non-empty list/],
+    ["rules: [{level: none, verbs: [get]}]", /verbs\[0\] must be one of/],
     ["rules: [{level: metadata, prefixes: [/a/*]}]", /wildcards are not supported/],
   ] as const) {
     assert.throws(() => parsePolicy(Buffer.from(text)), message, text);

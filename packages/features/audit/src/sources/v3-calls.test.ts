@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { errorTable, GrpcStatus } from "@kvorum/proto";
+import { codeOfWireError, errorTable, GrpcStatus } from "@kvorum/proto";
 import type { RequestObserver } from "@kvorum/server/extension";
 import type { Auditor } from "../auditor.ts";
 import type { AuditEvent } from "../event.ts";
@@ -34,7 +34,7 @@ function failedPut(status: number, message: string, isApplied = false): AuditEve
   observer.received!(new Uint8Array(0));
   if (isApplied)
     observer.proposalSettled!({ proposedMs: 0, phases: null, index: 5, revision: 2, error: null });
-  observer.finished!({ status, message });
+  observer.finished!({ status, message, code: codeOfWireError(message) });
   return events[0]!;
 }
 
