@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { getMaxListeners } from "node:events";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
+import { pause } from "@kvorum/base/system";
 import { FakeTime, settled } from "@kvorum/base/testing";
 import { errorTable, GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
 import { CallFailure } from "./channel.ts";
 import { Client, type ClientOptions, type FailedAttempt } from "./client.ts";
 import { ClientError } from "./errors.ts";
 import { auth, kv } from "./methods.ts";
-import { pause } from "./pause.ts";
 import { type ScriptedCall, ScriptedChannel } from "./testing/scripted-channel.ts";
 
 type ScriptedResponse = Uint8Array | CallFailure;

@@ -1,10 +1,10 @@
 /** Keeps a client's endpoints in step with the cluster's member list. */
 
+import { pause } from "@kvorum/base/system";
 import type { etcdserverpb as pb } from "@kvorum/proto";
 import type { CallOptions, Client } from "./client.ts";
 import { addressText, type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
 import { cluster } from "./methods.ts";
-import { pause } from "./pause.ts";
 
 interface SyncOptions extends Pick<CallOptions, "timeoutMs"> {
   readonly intervalMs: number;

@@ -1,6 +1,6 @@
 /** The client library: one Client for a cluster, its methods, watches and leases. */
 
-export { allowManyListeners } from "@kvorum/base/system";
+export { allowManyListeners, pause } from "@kvorum/base/system";
 export {
   CallFailure,
   type CallMetadata,
@@ -49,7 +49,6 @@ export {
 } from "./limits.ts";
 export { acquireLock, type HeldLock } from "./lock.ts";
 export { auth, cluster, kv, lease, type Method, maintenance, watchMethod } from "./methods.ts";
-export { pause } from "./pause.ts";
 export { withProxyFallback } from "./proxy-fallback.ts";
 export { asClientErrors, ClientRecipeCalls, type RecipeCallsOptions } from "./recipe-calls.ts";
 export { type ReadTls, renewingConnector } from "./renewing-connector.ts";

@@ -9,13 +9,12 @@
  */
 
 import type { TimerHandle } from "@kvorum/base";
-import { joinSignals } from "@kvorum/base/system";
+import { joinSignals, pause } from "@kvorum/base/system";
 import { errorTable, type etcdserverpb } from "@kvorum/proto";
 import type { CallOptions, Client } from "./client.ts";
 import { ClientError } from "./errors.ts";
 import { STREAM_RETRY_PAUSE_MS, UNKNOWN_LEASE_TTL_MS } from "./limits.ts";
 import { lease } from "./methods.ts";
-import { pause } from "./pause.ts";
 import type { ClientStream } from "./typed-stream.ts";
 import { isTemporary } from "./watch.ts";
 

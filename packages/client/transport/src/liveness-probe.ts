@@ -8,10 +8,10 @@
  */
 
 import { EMPTY_BYTES, type Timers } from "@kvorum/base";
+import { pause } from "@kvorum/base/system";
 import { CallFailure, type Channel } from "./channel.ts";
 import type { EndpointPool } from "./endpoint-pool.ts";
 import { PROBE_IDLE_TICKS, PROBE_TICK_MS, PROBE_TIMEOUT_MS } from "./limits.ts";
-import { pause } from "./pause.ts";
 import { sendRequest } from "./send-request.ts";
 
 const PROBE_PATH = "/grpc.health.v1.Health/Check";

@@ -4,11 +4,11 @@
  * that it has lost the lease.
  */
 
+import { pause } from "@kvorum/base/system";
 import * as recipes from "@kvorum/locks";
 import { ClientError } from "./errors.ts";
 import type { LeaseSession } from "./lease-session.ts";
 import { kv } from "./methods.ts";
-import { pause } from "./pause.ts";
 import { asClientErrors, ClientRecipeCalls } from "./recipe-calls.ts";
 
 const WATCH_RETRY_MS = 1000;

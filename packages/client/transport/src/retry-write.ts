@@ -1,10 +1,10 @@
 /** Retries of writes that are safe to apply twice. The client itself never retries a sent write. */
 
+import { pause } from "@kvorum/base/system";
 import { GrpcStatus } from "@kvorum/proto";
 import type { CallOptions, Client } from "./client.ts";
 import { ClientError, withUnknownOutcome } from "./errors.ts";
 import { MAX_READ_ATTEMPTS, READ_RETRY_PAUSE_MS } from "./limits.ts";
-import { pause } from "./pause.ts";
 
 export interface Retried<Result> {
   readonly result: Result;

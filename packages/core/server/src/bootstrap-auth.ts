@@ -5,6 +5,7 @@
 
 import { readFileSync } from "node:fs";
 import { decodeTextFile, MEMBER_REQUESTER, type Timers } from "@kvorum/base";
+import { pause } from "@kvorum/base/system";
 import type { GrpcRoutes } from "@kvorum/http2";
 import { GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
 import type { Logger } from "@kvorum/telemetry";
@@ -109,7 +110,7 @@ export async function enableAuthAtBootstrap(
         throw new StartRefused(error.message);
       }
       logger.warn("failed to enable authentication; retrying", { error: error.message });
-      await new Promise<void>((resolve) => timers.after(RETRY_DELAY_MS, resolve));
+      await pause(RETRY_DELAY_MS, undefined, timers);
     }
   }
   logger.info("enabled authentication for --root-password-file");

@@ -5,6 +5,7 @@
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
+import { pause } from "@kvorum/base/system";
 import type { mvccpb } from "@kvorum/proto";
 import type { Logger } from "@kvorum/telemetry";
 import { ClientError, type WatchResponse } from "@kvorum/transport";
@@ -56,9 +57,7 @@ export class RecordListener {
         if (hadBegun) await onGap();
       }
       if (this.#isClosed) return;
-      await new Promise<void>((resolve) => {
-        timers.after(OWNER_RETRY_MS, resolve);
-      });
+      await pause(OWNER_RETRY_MS, undefined, timers);
     }
   }
 

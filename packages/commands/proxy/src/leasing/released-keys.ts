@@ -4,6 +4,7 @@
  */
 
 import type { Timers } from "@kvorum/base";
+import { pause } from "@kvorum/base/system";
 import { ClientError } from "@kvorum/transport";
 import { MAX_OPERATIONS, OWNER_RETRY_MS } from "../limits.ts";
 
@@ -55,9 +56,7 @@ export class GivenUpKeys {
         }
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
-        await new Promise<void>((resolve) => {
-          this.#timers.after(OWNER_RETRY_MS, resolve);
-        });
+        await pause(OWNER_RETRY_MS, undefined, this.#timers);
       }
     }
     this.#isRunning = false;

@@ -4,6 +4,7 @@
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
+import { pause } from "@kvorum/base/system";
 import type { Member } from "@kvorum/member";
 import { PeerRequestError, type PeerRequests } from "@kvorum/peer";
 import { RequestError } from "@kvorum/proto";
@@ -103,7 +104,7 @@ export class TokenSharing {
     const isCurrent = () => this.#catchingUp === done && !this.#hasStopped;
     const fetchUntilAccepted = async (urls: readonly string[]): Promise<void> => {
       while ((await this.#fetch(urls)) === "rejected" && isCurrent())
-        await new Promise<void>((resolve) => timers.after(RETRY_MS, resolve));
+        await pause(RETRY_MS, undefined, timers);
     };
     const done: Promise<void> = new Promise<void>((resolve) => {
       const timer = timers.after(CATCH_UP_MS, resolve);

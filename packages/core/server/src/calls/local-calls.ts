@@ -7,6 +7,7 @@
  */
 
 import { assert, MEMBER_REQUESTER } from "@kvorum/base";
+import { pause } from "@kvorum/base/system";
 import type { CallContext, CancelReason, GrpcRoutes, Peer, Route } from "@kvorum/http2";
 import type { RecipeCalls, WatchStart } from "@kvorum/locks";
 import { GrpcStatus, type Init, etcdserverpb as pb, RequestError } from "@kvorum/proto";
@@ -195,9 +196,7 @@ export class LocalCalls implements RecipeCalls {
   }
 
   #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#options.member.retryTimers.after(INNER_RETRY_PAUSE_MS, resolve);
-    });
+    return pause(INNER_RETRY_PAUSE_MS, undefined, this.#options.member.retryTimers);
   }
 }
 

@@ -14,6 +14,7 @@ import {
   type TimerHandle,
   type Timers,
 } from "@kvorum/base";
+import { pause } from "@kvorum/base/system";
 import type { Counter, Gauge, Logger } from "@kvorum/telemetry";
 import {
   FAILURE_LOG_INTERVAL_MS,
@@ -139,23 +140,12 @@ export class Supervisor {
         this.report(name, error);
       }
       if (clock.monotonicMs() - startedMs >= TASK_RETRY_MAX_MS) retries = 0;
-      await this.#sleep(backoff(retries, TASK_RETRY_INITIAL_MS, TASK_RETRY_MAX_MS));
+      await pause(
+        backoff(retries, TASK_RETRY_INITIAL_MS, TASK_RETRY_MAX_MS),
+        this.stopping,
+        this.#options.timers,
+      );
     }
-  }
-
-  /** Sleeps for `delayMs`, or until the extension stops. */
-  #sleep(delayMs: number): Promise<void> {
-    const { timers } = this.#options;
-    const { stopping } = this;
-    return new Promise((resolve) => {
-      const wake = (): void => {
-        timer.cancel();
-        stopping.removeEventListener("abort", wake);
-        resolve();
-      };
-      const timer = timers.after(delayMs, wake);
-      stopping.addEventListener("abort", wake);
-    });
   }
 
   async #withinTimeout(

@@ -10,6 +10,7 @@
  */
 
 import { backoff, type Clock } from "@kvorum/base";
+import { pause } from "@kvorum/base/system";
 import type { Member, Waiter } from "@kvorum/member";
 import { type Init, etcdserverpb as pb, type RequestError } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
@@ -71,7 +72,7 @@ export class Withdrawals {
       if (error?.code === "Stopped") return;
       if (error === null && isSafe() && !(await this.#attempt(request, isSafe)).needsRetry) return;
       const delayMs = backoff(retries, MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS);
-      await new Promise<void>((resolve) => void this.#timers.after(delayMs, resolve));
+      await pause(delayMs, undefined, this.#timers);
     }
   }
 

@@ -4,7 +4,7 @@
  * file is trusted as operator input.
  */
 
-import { messageOf, type Timers } from "@kvorum/base";
+import { messageOf, runInSlices, type Timers } from "@kvorum/base";
 import { TlsInputError, watchFile } from "@kvorum/net";
 import {
   type CrlFault,
@@ -99,15 +99,9 @@ export class RevocationList {
   /** Parses the list incrementally, because it may be long. */
   async #read(bytes: Buffer): Promise<CrlFile> {
     try {
-      const job = revokedSerials(bytes);
-      for (;;) {
-        const step = job.next();
-        if (step.done === true) {
-          for (const fault of step.value.faults) this.#onFault(fault);
-          return step.value;
-        }
-        await new Promise<void>((resolve) => this.#timers.soon(resolve));
-      }
+      const file = await runInSlices(revokedSerials(bytes), { timers: this.#timers });
+      for (const fault of file.faults) this.#onFault(fault);
+      return file;
     } catch (cause) {
       throw this.#malformed(messageOf(cause), cause);
     }

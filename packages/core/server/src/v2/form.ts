@@ -3,6 +3,7 @@
  * a name wins, and the body takes precedence over the query. Names and values are byte strings.
  */
 
+import { finishSteps } from "@kvorum/base";
 import type { ByteText } from "@kvorum/store";
 import { MAX_FORM_PAIRS } from "./limits.ts";
 
@@ -19,8 +20,7 @@ export class Form {
    * @throws FormError.
    */
   constructor(texts: readonly ByteText[]) {
-    const steps = this.#readAll(texts);
-    while (steps.next().done !== true);
+    finishSteps(this.#readAll(texts));
   }
 
   /** Like the constructor, but parses incrementally, for long inputs. */

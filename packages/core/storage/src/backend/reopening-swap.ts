@@ -7,6 +7,7 @@
  */
 
 import type { Timers } from "@kvorum/base";
+import { pause } from "@kvorum/base/system";
 import { StorageError, systemCodeOf } from "../errors.ts";
 import { SWAP_RETRY_MS, SWAP_WAIT_MS } from "../limits.ts";
 import { engineFailure } from "./engine-failure.ts";
@@ -59,9 +60,7 @@ export class ReopeningSwap implements StoreSwap {
       else if (this.#tryReopen(path)) return switched();
       else if (programsWaitMs < SWAP_WAIT_MS) programsWaitMs += SWAP_RETRY_MS;
       else throw this.#inUse("another program has the database file open, or it is read-only");
-      await new Promise<void>((resolve) => {
-        this.#timers.after(SWAP_RETRY_MS, resolve);
-      });
+      await pause(SWAP_RETRY_MS, undefined, this.#timers);
     }
   }
 

@@ -4,6 +4,7 @@
  */
 
 import { type Clock, EMPTY_BYTES, type TimerHandle, type Timers, utf8ToBytes } from "@kvorum/base";
+import { pause } from "@kvorum/base/system";
 import type { AuditEvent } from "../event.ts";
 import { FLUSH_INTERVAL_MS, MAX_RESPONSE_HOLD_MS } from "../limits.ts";
 import type { Destination } from "./destination.ts";
@@ -160,7 +161,7 @@ export class LogWriter {
         const bytes = this.#queue[0]!;
         const length = await destination.append(bytes, this.#startsLine);
         if (length === 0) {
-          await new Promise<void>((resolve) => void timers.after(FULL_PIPE_RETRY_MS, resolve));
+          await pause(FULL_PIPE_RETRY_MS, undefined, timers);
           continue;
         }
         this.pendingBytes -= length;

@@ -15,6 +15,7 @@ import {
   orObjectError,
   type StoredFile,
 } from "@kvorum/archive";
+import { pause } from "@kvorum/base/system";
 import { RIVAL_UPLOAD_POLL_MS, RIVAL_UPLOAD_WAIT_MS } from "../limits.ts";
 import type { JobEnvironment } from "./environment.ts";
 import type { FullUpload, UploadResult } from "./protocol.ts";
@@ -52,7 +53,7 @@ export async function uploadFull(
     if (clock.monotonicMs() >= deadlineMs) {
       return { kind: "blocked", reason: `an unfinished upload has left files without ${name}` };
     }
-    await new Promise<void>((resolve) => void timers.after(RIVAL_UPLOAD_POLL_MS, resolve));
+    await pause(RIVAL_UPLOAD_POLL_MS, undefined, timers);
   }
 }
 

@@ -1,5 +1,6 @@
 /** Lets the shared lock recipe run on the calls of an HTTP request. */
 
+import { pause } from "@kvorum/base/system";
 import { type Calls, Problem } from "@kvorum/feature-kit";
 import type { RecipeCalls } from "@kvorum/locks";
 import { kv, watchMethod } from "@kvorum/transport";
@@ -29,7 +30,7 @@ export function recipeCalls(calls: Calls, waiting: Calls): RecipeCalls {
           waiting.throwIfCanceled();
           if (!(error instanceof Problem && error.isTransient)) throw error;
         }
-        await new Promise<void>((resolve) => calls.host.timers.after(LOCK_RETRY_DELAY_MS, resolve));
+        await pause(LOCK_RETRY_DELAY_MS, undefined, calls.host.timers);
       }
     },
     async *watch(createRequest) {

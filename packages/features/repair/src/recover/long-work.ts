@@ -1,11 +1,11 @@
 /** Shows the progress of offline work, and lets a signal interrupt it. */
 
-import { setImmediate } from "node:timers/promises";
+import { runInSlices } from "@kvorum/base";
+import { referencedTimers, systemClock } from "@kvorum/base/system";
 import type { Session } from "@kvorum/feature-kit/command";
 import { type Examination, examine, type StoppedFiles } from "@kvorum/offline";
 
 const LINE_INTERVAL_MS = 5000;
-const SLICE_MS = 50;
 
 /**
  * Returns a function that reports a completed fraction, and throws after an interrupt. Without a
@@ -29,19 +29,12 @@ export function examineWithProgress(session: Session, files: StoppedFiles): Prom
 }
 
 /** Runs `work`, which yields its completed fraction. */
-export async function runWork<Result>(
+export function runWork<Result>(
   session: Session,
   action: string,
   work: Generator<number, Result>,
 ): Promise<Result> {
-  const report = reporter(session, action);
-  let sliceStartMs = performance.now();
-  for (;;) {
-    const step = work.next();
-    if (step.done === true) return step.value;
-    if (performance.now() - sliceStartMs < SLICE_MS) continue;
-    await setImmediate();
-    report(step.value);
-    sliceStartMs = performance.now();
-  }
+  const { signal } = session;
+  const onProgress = reporter(session, action);
+  return runInSlices(work, { timers: referencedTimers, clock: systemClock, signal, onProgress });
 }

@@ -4,6 +4,7 @@
  */
 
 import type { Timers } from "@kvorum/base";
+import { pause } from "@kvorum/base/system";
 import { dataLayout, type FileSystem, positionOfRunningLog, RunningStore } from "@kvorum/storage";
 import { HandBackError } from "./hand-back-error.ts";
 import type { Source } from "./source.ts";
@@ -32,7 +33,7 @@ export async function openRunningSource(options: {
   try {
     for (let waitedMs = 0; waitedMs < LONGEST_WAIT_MS; waitedMs += POLL_MS) {
       if (store.appliedIndex() >= lastIndex) break;
-      await new Promise<void>((resolve) => timers.after(POLL_MS, resolve));
+      await pause(POLL_MS, undefined, timers);
     }
     const appliedIndex = store.appliedIndex();
     if (appliedIndex < lastIndex) {

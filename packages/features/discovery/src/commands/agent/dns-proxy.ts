@@ -1,6 +1,6 @@
 /** Serves DNS on this host by forwarding each query to a member. */
 
-import { setImmediate as nextIteration } from "node:timers/promises";
+import { runInSlices } from "@kvorum/base";
 import { formatAddress, type HostPort } from "@kvorum/catalog";
 import { MemberMonitor } from "@kvorum/net";
 import { referencedTimers } from "@kvorum/transport";
@@ -52,9 +52,7 @@ export async function listenDnsProxy(
       connections: new TcpConnections(() => {}),
       isAllowed,
       timers: referencedTimers,
-      async runSliced(job) {
-        while (job.next().done !== true) await nextIteration();
-      },
+      runSliced: (job) => runInSlices(job, { timers: referencedTimers }),
       onDropped() {},
     },
   );

@@ -1,14 +1,14 @@
-/** Abortable delays between attempts. */
+/** Abortable delays. */
 
-import type { Timers } from "@kvorum/base";
-import { allowManyListeners } from "@kvorum/base/system";
-import { referencedTimers } from "./system-ports.ts";
+import type { Timers } from "../ports.ts";
+import { referencedTimers } from "./clock.ts";
+import { allowManyListeners } from "./signals.ts";
 
 /** Resolves after `pauseMs`, or immediately when the signal is aborted. */
 export function pause(
   pauseMs: number,
   signal: AbortSignal | undefined,
-  timers: Timers = referencedTimers,
+  timers: Pick<Timers, "after"> = referencedTimers,
 ): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted) {
