@@ -23,7 +23,7 @@ export interface SliceOptions<Progress> {
 
 /** Yields to the event loop between slices. Rejects with the work's error or the signal's reason. */
 export async function runInSlices<Progress, Result>(
-  steps: Generator<Progress, Result>,
+  steps: Iterator<Progress, Result>,
   { timers, clock, signal, onProgress }: SliceOptions<Progress>,
 ): Promise<Result> {
   for (;;) {
