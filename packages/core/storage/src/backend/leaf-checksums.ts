@@ -1,8 +1,13 @@
 /** Verifies the records of an LMDB leaf page with one checksum call instead of one per record. */
 
-import { readUint16, readUint32 } from "../bbolt/page.ts";
 import { CheckedCopies } from "./checked-copies.ts";
-import { LARGE_VALUE, NODE_HEADER_BYTES, nodeOffset } from "./lmdb-format.ts";
+import {
+  hasLargeValue,
+  NODE_HEADER_BYTES,
+  nodeKeyEnd,
+  nodeOffset,
+  nodeValueBytes,
+} from "./lmdb-format.ts";
 import { CHECKSUM_BYTES, readChecksum } from "./stored-value.ts";
 
 /** Size of the page number in a reference to a large value, in bytes. */
@@ -27,9 +32,9 @@ export function checkLeaf(
   for (let node = leaf.to - 1; node >= leaf.from && !isMalformed; node--) {
     const at = nodeOffset(bytes, leaf.start, node);
     const keyStart = at + NODE_HEADER_BYTES;
-    const isLarge = (readUint16(bytes, at + 4) & LARGE_VALUE) !== 0;
-    const length = isLarge ? PAGE_NUMBER_BYTES : readUint32(bytes, at);
-    const end = keyStart + readUint16(bytes, at + 6) + length;
+    const isLarge = hasLargeValue(bytes, at);
+    const length = isLarge ? PAGE_NUMBER_BYTES : nodeValueBytes(bytes, at);
+    const end = nodeKeyEnd(bytes, at) + length;
     if (end > leaf.end) isMalformed = true;
     else if (length < CHECKSUM_BYTES) hasChecksums = false;
     else if (!isLarge) {

@@ -1,6 +1,7 @@
 /**
  * The on-disk format of an LMDB file, for code that reads it without LMDB. All integers are
- * little-endian. The page size is that of the host that created the file.
+ * little-endian. The page size is that of the host that created the file. Other modules use the
+ * accessors below, and contain no offsets.
  *
  * ```
  * page      0 u64 page number | 8 u64 transaction id | 18 u16 kind | 20 u16 twice the node count
@@ -8,8 +9,8 @@
  * overflow  like a page up to byte 20 | 20 u32 page count | 24 the value
  * meta      like a page up to byte 24 | 24 u32 magic | 28 u32 version | 48 tree: free list
  *           96 tree: directory of buckets | 144 u64 last page | 152 u64 transaction id
- * tree      0 u32 page size (free list only) | 4 u16 flags | 6 u16 depth | 32 u64 record count
- *           40 u64 root page
+ * tree      0 u32 page size (free list only) | 4 u16 flags | 6 u16 depth | 8 u64 branch pages
+ *           16 u64 leaf pages | 24 u64 overflow pages | 32 u64 record count | 40 u64 root page
  * leaf node    0 u32 value length | 4 u16 flags | 6 u16 key length | 8 key, then value
  *              a large value is replaced by: 0 u64 overflow page | 8 u64 transaction id | 16 u64 page count
  * branch node  0 u48 child page | 6 u16 key length | 8 lowest key of the child
@@ -68,10 +69,10 @@ export function readMeta(file: ReadableFile): LmdbMeta {
   const transactionIdAt = (offset: number): number => {
     const page = file.read(offset, META_BYTES);
     if (!isMetaPage(page)) throw storeCorruption(file.path, "not a meta page", offset);
-    return readUint64(page, 152);
+    return metaTransactionId(page);
   };
   const firstId = transactionIdAt(0);
-  const pageBytes = readUint32(file.read(FREE_LIST_OFFSET, 4), 0);
+  const pageBytes = metaPageBytes(file.read(0, META_BYTES));
   if ((pageBytes & (pageBytes - 1)) !== 0 || pageBytes < 512 || pageBytes > 65_536) {
     throw storeCorruption(file.path, `page size ${pageBytes}`, FREE_LIST_OFFSET);
   }
@@ -81,11 +82,11 @@ export function readMeta(file: ReadableFile): LmdbMeta {
   const isSecond = secondId === firstId ? firstId % 2 === 1 : secondId > firstId;
   const offset = isSecond ? pageBytes : 0;
   const page = file.read(offset, pageBytes);
-  const transactionId = readUint64(page, 152);
-  const pagesCount = readUint64(page, 144) + 1;
+  const transactionId = metaTransactionId(page);
+  const pagesCount = metaPagesCount(page);
   // Commits alternate between the two meta pages, and LMDB relies on this to find the last commit.
   const isInItsPage = transactionId % 2 === offset / pageBytes;
-  if (!isInItsPage || readUint32(page, FREE_LIST_OFFSET) !== pageBytes) {
+  if (!isInItsPage || metaPageBytes(page) !== pageBytes) {
     throw storeCorruption(file.path, "the meta pages do not match", offset);
   }
   return { page, offset, pageBytes, pagesCount, transactionId };
@@ -94,10 +95,49 @@ export function readMeta(file: ReadableFile): LmdbMeta {
 export function isMetaPage(page: Uint8Array): boolean {
   return (
     page.length >= META_BYTES &&
-    (readUint16(page, 18) & META_PAGE) !== 0 &&
+    (pageKind(page, 0) & META_PAGE) !== 0 &&
     readUint32(page, 24) === MAGIC &&
     (readUint32(page, 28) & 0xffff) === VERSION
   );
+}
+
+export const metaPageBytes = (meta: Uint8Array): number => readUint32(meta, FREE_LIST_OFFSET);
+export const metaPagesCount = (meta: Uint8Array): number => readUint64(meta, 144) + 1;
+export const metaTransactionId = (meta: Uint8Array): number => readUint64(meta, 152);
+export const freeListTree = (meta: Uint8Array): Uint8Array => meta.subarray(FREE_LIST_OFFSET);
+export const directoryTree = (meta: Uint8Array): Uint8Array => meta.subarray(DIRECTORY_OFFSET);
+
+export const treeFlags = (tree: Uint8Array): number => readUint16(tree, 4);
+export const treeDepth = (tree: Uint8Array): number => readUint16(tree, 6);
+export const treeRecordsCount = (tree: Uint8Array): number => readUint64(tree, 32);
+export const rootPage = (tree: Uint8Array): number => readUint64(tree, 40);
+export const hasRoot = (tree: Uint8Array): boolean =>
+  tree.subarray(40, TREE_BYTES).some((byte) => byte !== 0xff);
+
+// The fields of the page at `bytes[start...]`.
+
+export const pageNumber = (bytes: Uint8Array, start: number): number => readUint64(bytes, start);
+export const pageTransactionId = (bytes: Uint8Array, start: number): number =>
+  readUint64(bytes, start + 8);
+export const pageKind = (bytes: Uint8Array, start: number): number => readUint16(bytes, start + 18);
+export const nodesCount = (bytes: Uint8Array, start: number): number =>
+  readUint16(bytes, start + 20) >>> 1;
+/** Offset of the lowest node, counted from the start of the page. */
+export const nodesStart = (bytes: Uint8Array, start: number): number =>
+  PAGE_HEADER_BYTES + readUint16(bytes, start + 22);
+export const overflowPagesCount = (bytes: Uint8Array, start: number): number =>
+  readUint32(bytes, start + 20);
+
+export function isPage(bytes: Uint8Array, start: number, page: number, kind: number): boolean {
+  return pageNumber(bytes, start) === page && pageKind(bytes, start) === kind;
+}
+
+/** Whether a branch or leaf page has nodes, and both they and their offsets fit in the page. */
+export function hasValidBounds(bytes: Uint8Array, start: number, pageBytes: number): boolean {
+  const tableBytes = readUint16(bytes, start + 20);
+  const lowest = nodesStart(bytes, start);
+  if (tableBytes === 0 || tableBytes % 2 !== 0 || lowest % 2 !== 0) return false;
+  return PAGE_HEADER_BYTES + tableBytes <= lowest && lowest <= pageBytes;
 }
 
 /** Offset of a node in `bytes`, given the offset of its page. */
@@ -106,10 +146,37 @@ export function nodeOffset(bytes: Uint8Array, pageStart: number, node: number): 
   return nodes + readUint16(bytes, nodes + 2 * node);
 }
 
-/** The page that the branch node at offset `at` points to. */
-export function childPage(bytes: Uint8Array, at: number): number {
-  return readUint16(bytes, at + 4) * 0x1_0000_0000 + readUint32(bytes, at);
+// The fields of the node at `bytes[at...]`.
+
+export const nodeValueBytes = (bytes: Uint8Array, at: number): number => readUint32(bytes, at);
+export const nodeFlags = (bytes: Uint8Array, at: number): number => readUint16(bytes, at + 4);
+export const hasLargeValue = (bytes: Uint8Array, at: number): boolean =>
+  (nodeFlags(bytes, at) & LARGE_VALUE) !== 0;
+export const nodeKeyBytes = (bytes: Uint8Array, at: number): number => readUint16(bytes, at + 6);
+/** Offset after the key, at which a leaf node has its value or its reference to a large value. */
+export const nodeKeyEnd = (bytes: Uint8Array, at: number): number =>
+  at + NODE_HEADER_BYTES + nodeKeyBytes(bytes, at);
+/** The page that a branch node points to. */
+export const childPage = (bytes: Uint8Array, at: number): number =>
+  readUint16(bytes, at + 4) * 0x1_0000_0000 + readUint32(bytes, at);
+
+/** Returns a view of a node's key, given the offset of its page. */
+export function keyAt(bytes: Uint8Array, pageStart: number, node: number): Uint8Array {
+  const at = nodeOffset(bytes, pageStart, node);
+  return bytes.subarray(at + NODE_HEADER_BYTES, nodeKeyEnd(bytes, at));
 }
+
+export function childOf(branch: Uint8Array, node: number): number {
+  return childPage(branch, nodeOffset(branch, 0, node));
+}
+
+// The fields of the reference to a large value at `bytes[at...]`.
+
+export const referencedPage = (bytes: Uint8Array, at: number): number => readUint64(bytes, at);
+export const referencedTransactionId = (bytes: Uint8Array, at: number): number =>
+  readUint64(bytes, at + 8);
+export const referencedPagesCount = (bytes: Uint8Array, at: number): number =>
+  readUint64(bytes, at + 16);
 
 export function storeCorruption(file: string, what: string, offset: number): CorruptionError {
   return new CorruptionError(`the store is corrupt: ${what}`, { file, offset });
@@ -120,21 +187,17 @@ export function storeCorruption(file: string, what: string, offset: number): Cor
  * nodes, so a corrupt node count, offset or length fails this check, although pages have no checksum.
  */
 export function isPacked(bytes: Uint8Array, start: number, pageBytes: number): boolean {
-  const isLeaf = readUint16(bytes, start + 18) === LEAF_PAGE;
-  const tableBytes = readUint16(bytes, start + 20);
-  const lowest = PAGE_HEADER_BYTES + readUint16(bytes, start + 22);
-  if (tableBytes === 0 || tableBytes % 2 !== 0) return false;
-  if (PAGE_HEADER_BYTES + tableBytes > lowest || lowest > pageBytes) return false;
+  if (!hasValidBounds(bytes, start, pageBytes)) return false;
+  const isLeaf = pageKind(bytes, start) === LEAF_PAGE;
+  const lowest = nodesStart(bytes, start);
   // The sum telescopes if each node ends where another starts. Unlike a sum of sizes, it also
   // detects an offset that points to another node of the same size.
   let sum = 0;
-  for (let node = 0; node < tableBytes / 2; node++) {
+  for (let node = 0, count = nodesCount(bytes, start); node < count; node++) {
     const at = nodeOffset(bytes, start, node);
-    let size = NODE_HEADER_BYTES + readUint16(bytes, at + 6);
-    if (isLeaf) {
-      const isLarge = (readUint16(bytes, at + 4) & LARGE_VALUE) !== 0;
-      size += isLarge ? OVERFLOW_REFERENCE_BYTES : readUint32(bytes, at);
-    }
+    let size = NODE_HEADER_BYTES + nodeKeyBytes(bytes, at);
+    if (isLeaf)
+      size += hasLargeValue(bytes, at) ? OVERFLOW_REFERENCE_BYTES : nodeValueBytes(bytes, at);
     const from = at - start;
     const to = from + size + (size & 1);
     sum += to * to - from * from;

@@ -7,17 +7,23 @@
 
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { EMPTY_BYTES } from "@kvorum/base";
-import { readUint16, readUint64 } from "../bbolt/page.ts";
 import { PAGES_BLOCK_BYTES, PAGES_BLOCKS, PAGES_BRANCHES } from "../limits.ts";
 import { isRevisionKeyAt, putRevisionKey, REVISION_KEY_BYTES } from "./buckets.ts";
 import {
   BRANCH_PAGE,
-  childPage,
-  LARGE_VALUE,
+  childOf,
+  hasLargeValue,
+  isPage,
   LEAF_PAGE,
   NODE_HEADER_BYTES,
+  nodeKeyBytes,
   nodeOffset,
+  nodesCount,
+  nodeValueBytes,
   PAGE_HEADER_BYTES,
+  referencedPage,
+  rootPage,
+  treeDepth,
 } from "./lmdb-format.ts";
 
 /** Maximum number of consecutive lookups passed straight to LMDB when records are scattered. */
@@ -125,8 +131,8 @@ export class LmdbPages {
     this.#file = file;
     this.#pageBytes = pageBytes;
     this.#blockPages = PAGES_BLOCK_BYTES / pageBytes;
-    this.#depth = readUint16(tree, 6);
-    this.#root = readUint64(tree, 40);
+    this.#depth = treeDepth(tree);
+    this.#root = rootPage(tree);
   }
 
   /** Looks up a revision's record. Returns false if the caller must fall back to LMDB. */
@@ -177,15 +183,15 @@ export class LmdbPages {
     const at = nodeOffset(bytes, this.#leafStart, node);
     const start = at + NODE_HEADER_BYTES + REVISION_KEY_BYTES;
     // The offset can be out of bounds if the page is corrupt.
-    if (start > bytes.length || words.getUint16(at + 6, true) !== REVISION_KEY_BYTES) return false;
+    if (start > bytes.length || nodeKeyBytes(bytes, at) !== REVISION_KEY_BYTES) return false;
     if (!isRevisionKeyAt(words, at + NODE_HEADER_BYTES, main, sub)) return false;
     this.#node = node;
-    const length = words.getUint32(at, true);
-    if ((words.getUint16(at + 4, true) & LARGE_VALUE) === 0) {
+    const length = nodeValueBytes(bytes, at);
+    if (!hasLargeValue(bytes, at)) {
       this.bytes = bytes;
       this.start = start;
     } else {
-      const page = readUint64(bytes, start);
+      const page = referencedPage(bytes, start);
       const block = this.#blockOf(page);
       if (block === null) return false;
       this.bytes = block.bytes;
@@ -205,7 +211,7 @@ export class LmdbPages {
       const branch = this.#branchOf(page);
       if (!isPage(branch, 0, page, BRANCH_PAGE)) return false;
       this.#branch = branch;
-      this.#branchNodes = readUint16(branch, 20) >>> 1;
+      this.#branchNodes = nodesCount(branch, 0);
       // The first child holds all keys that are less than the second child's first key.
       this.#branchNode = Math.max(0, lastUpTo(branch, 0, this.#branchNodes, key));
       page = childOf(branch, this.#branchNode);
@@ -227,7 +233,7 @@ export class LmdbPages {
     if (block === null || !isPage(block.bytes, start, page, LEAF_PAGE)) return false;
     this.#leaf = block;
     this.#leafStart = start;
-    this.#nodesCount = readUint16(block.bytes, start + 20) >>> 1;
+    this.#nodesCount = nodesCount(block.bytes, start);
     return true;
   }
 
@@ -269,21 +275,13 @@ export class LmdbPages {
   }
 }
 
-export function isPage(bytes: Uint8Array, start: number, page: number, kind: number): boolean {
-  return readUint64(bytes, start) === page && readUint16(bytes, start + 18) === kind;
-}
-
-export function childOf(branch: Uint8Array, node: number): number {
-  return childPage(branch, nodeOffset(branch, 0, node));
-}
-
 /**
  * Compares a node's key with `key`. Returns NaN if the node's key is out of bounds, so that every
  * ordering test on the result is false.
  */
 export function compareAt(bytes: Uint8Array, start: number, node: number, key: Uint8Array): number {
   const at = nodeOffset(bytes, start, node);
-  const length = readUint16(bytes, at + 6);
+  const length = nodeKeyBytes(bytes, at);
   const keyStart = at + NODE_HEADER_BYTES;
   for (let i = 0; i < length && i < key.length; i++) {
     const difference = bytes[keyStart + i]! - key[i]!;
@@ -293,14 +291,9 @@ export function compareAt(bytes: Uint8Array, start: number, node: number, key: U
 }
 
 /** Returns the last node whose key is at or before `key`, or -1 if there is none. */
-export function lastUpTo(
-  bytes: Uint8Array,
-  start: number,
-  nodesCount: number,
-  key: Uint8Array,
-): number {
+export function lastUpTo(bytes: Uint8Array, start: number, count: number, key: Uint8Array): number {
   let low = 0;
-  for (let high = nodesCount; low < high;) {
+  for (let high = count; low < high;) {
     const middle = (low + high) >>> 1;
     if (compareAt(bytes, start, middle, key) <= 0) low = middle + 1;
     else high = middle;

@@ -10,7 +10,7 @@
 
 import type { CorruptionError } from "@kvorum/base";
 import { isCheckpointRecord } from "@kvorum/store";
-import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
+import { readUint64 } from "../bbolt/page.ts";
 import { VERIFY_SLICE_BYTES } from "../limits.ts";
 import { ReadWindow } from "../read-window.ts";
 import { type BucketName, bucketNames } from "./buckets.ts";
@@ -18,23 +18,40 @@ import { checkLeaf } from "./leaf-checksums.ts";
 import {
   BRANCH_PAGE,
   childPage,
-  DIRECTORY_OFFSET,
-  FREE_LIST_OFFSET,
+  directoryTree,
+  freeListTree,
+  hasRoot,
+  hasValidBounds,
   isPacked,
+  isPage,
   LARGE_VALUE,
   LEAF_PAGE,
   type LmdbMeta,
   MAX_DEPTH,
   NODE_HEADER_BYTES,
+  nodeFlags,
+  nodeKeyEnd,
   nodeOffset,
+  nodesCount,
+  nodesStart,
+  nodeValueBytes,
   OVERFLOW_PAGE,
   OVERFLOW_REFERENCE_BYTES,
+  overflowPagesCount,
   PAGE_HEADER_BYTES,
+  pageTransactionId,
   type ReadableFile,
   readMeta,
+  referencedPage,
+  referencedPagesCount,
+  referencedTransactionId,
+  rootPage,
   SUBTREE,
   storeCorruption,
   TREE_BYTES,
+  treeDepth,
+  treeFlags,
+  treeRecordsCount,
 } from "./lmdb-format.ts";
 import { findStaleDirectory, findStaleRoots } from "./stale-roots.ts";
 import { bucketSeeds, checkedKey } from "./stored-value.ts";
@@ -148,7 +165,7 @@ class Verifier {
       }
       const visit: Tree["visit"] = (_key, list, at) => this.#markFree(list, at);
       const freeList = newTree("the free list", { visit, hasIntegerKeys: true });
-      yield* this.#walkTree(page.subarray(FREE_LIST_OFFSET), offset, freeList);
+      yield* this.#walkTree(freeListTree(page), offset, freeList);
       const stale =
         findStaleRoots(this.#file, this.#meta)[0] ?? findStaleDirectory(this.#file, this.#meta);
       if (stale !== undefined) {
@@ -176,7 +193,7 @@ class Verifier {
       buckets.set(bucket, { record: Uint8Array.from(record), offset });
     };
     const directory = newTree("the directory of buckets", { visit, nodeFlags: SUBTREE });
-    yield* this.#walkTree(page.subarray(DIRECTORY_OFFSET), metaOffset, directory);
+    yield* this.#walkTree(directoryTree(page), metaOffset, directory);
     // The first commit of a new file creates all buckets.
     const isNew = buckets.size === 0 && this.#meta.pagesCount === 2;
     const missing = bucketNames.find((bucket) => !buckets.has(bucket));
@@ -201,15 +218,14 @@ class Verifier {
 
   /** @param offset - the offset of the page that holds `record` */
   *#walkTree(record: Uint8Array, offset: number, tree: Tree): Generator<void, void> {
-    const depth = readUint16(record, 6);
-    const hasRoot = !record.subarray(40, TREE_BYTES).every((byte) => byte === 0xff);
-    const flags = readUint16(record, 4) & (tree.hasIntegerKeys ? FREE_LIST_FLAGS : 0xffff);
+    const depth = treeDepth(record);
+    const flags = treeFlags(record) & (tree.hasIntegerKeys ? FREE_LIST_FLAGS : 0xffff);
     const expectedFlags = tree.hasIntegerKeys ? INTEGER_KEYS : 0;
-    if (depth > MAX_DEPTH || hasRoot !== depth > 0 || flags !== expectedFlags) {
+    if (depth > MAX_DEPTH || hasRoot(record) !== depth > 0 || flags !== expectedFlags) {
       throw this.#corrupt(`invalid root of ${tree.name}`, offset);
     }
-    if (hasRoot) yield* this.#walkPage(readUint64(record, 40), { tree, depth, parent: offset });
-    const expected = readUint64(record, 32);
+    if (depth > 0) yield* this.#walkPage(rootPage(record), { tree, depth, parent: offset });
+    const expected = treeRecordsCount(record);
     if (tree.readsLeaves && tree.recordsCount !== expected) {
       const what = `${tree.name} has ${tree.recordsCount} records instead of ${expected}`;
       throw this.#corrupt(what, offset);
@@ -225,10 +241,9 @@ class Verifier {
     const isLeaf = depth === 1;
     this.#claim(number, 1, parent);
     const page = this.#readPage(number, isLeaf ? LEAF_PAGE : BRANCH_PAGE, pageBytes);
-    const lower = readUint16(page, 20);
-    const nodesStart = PAGE_HEADER_BYTES + readUint16(page, 22);
-    const isValid = lower > 0 && lower % 2 === 0 && nodesStart % 2 === 0;
-    if (!isValid || PAGE_HEADER_BYTES + lower > nodesStart || nodesStart > pageBytes) {
+    const count = nodesCount(page, 0);
+    const lowest = nodesStart(page, 0);
+    if (!hasValidBounds(page, 0, pageBytes)) {
       throw this.#corrupt(`invalid header in page ${number} of ${tree.name}`, offset);
     }
     if (!tree.hasIntegerKeys && !isPacked(page, 0, pageBytes)) {
@@ -237,13 +252,13 @@ class Verifier {
     const isVerified =
       isLeaf &&
       tree.seed !== null &&
-      checkLeaf(page, { start: 0, end: pageBytes, from: 0, to: lower / 2, seed: tree.seed }) ===
+      checkLeaf(page, { start: 0, end: pageBytes, from: 0, to: count, seed: tree.seed }) ===
         "verified";
-    for (let node = 0; node < lower / 2; node++) {
+    for (let node = 0; node < count; node++) {
       const at = nodeOffset(page, 0, node);
       const keyStart = at + NODE_HEADER_BYTES;
-      if (at < nodesStart || keyStart > pageBytes) throw this.#invalidNode(tree, offset, node);
-      const keyEnd = keyStart + readUint16(page, at + 6);
+      if (at < lowest || keyStart > pageBytes) throw this.#invalidNode(tree, offset, node);
+      const keyEnd = nodeKeyEnd(page, at);
       if (keyEnd > pageBytes) throw this.#invalidNode(tree, offset, node);
       // The first key of a branch is never compared.
       if (isLeaf || node > 0) {
@@ -273,9 +288,9 @@ class Verifier {
     offset: number,
     isVerified: boolean,
   ): boolean {
-    const length = readUint32(page, at);
-    const flags = readUint16(page, at + 4);
-    const start = at + NODE_HEADER_BYTES + readUint16(page, at + 6);
+    const length = nodeValueBytes(page, at);
+    const flags = nodeFlags(page, at);
+    const start = nodeKeyEnd(page, at);
     const isLarge = (flags & LARGE_VALUE) !== 0;
     const end = start + (isLarge ? OVERFLOW_REFERENCE_BYTES : length);
     if ((flags & ~LARGE_VALUE) !== tree.nodeFlags || end > page.length) return false;
@@ -285,14 +300,14 @@ class Verifier {
     const visit = tree.skips?.(key) === true ? null : tree.visit;
     let value: Uint8Array | null = null;
     if (isLarge) {
-      const number = readUint64(page, start);
-      const count = readUint64(page, start + 16);
+      const number = referencedPage(page, start);
+      const count = referencedPagesCount(page, start);
       const fits = PAGE_HEADER_BYTES + length <= count * this.#meta.pageBytes;
-      if (!fits || readUint64(page, start + 8) > this.#meta.transactionId) return false;
+      if (!fits || referencedTransactionId(page, start) > this.#meta.transactionId) return false;
       this.#claim(number, count, offset);
       const readBytes = PAGE_HEADER_BYTES + (visit === null ? 0 : length);
       const overflow = this.#readPage(number, OVERFLOW_PAGE, readBytes);
-      if (readUint32(overflow, 20) !== count) return false;
+      if (overflowPagesCount(overflow, 0) !== count) return false;
       value = overflow.subarray(PAGE_HEADER_BYTES);
     }
     visit?.(key, value ?? page.subarray(start, end), offset);
@@ -349,8 +364,8 @@ class Verifier {
     this.#bytesSinceYield += Math.max(length, this.#meta.pageBytes);
     // LMDB would mistake a page from a later transaction for a dirty page, and would write to the
     // read-only map.
-    const isCommitted = readUint64(page, 8) <= this.#meta.transactionId;
-    if (readUint64(page, 0) !== number || readUint16(page, 18) !== kind || !isCommitted) {
+    const isCommitted = pageTransactionId(page, 0) <= this.#meta.transactionId;
+    if (!isPage(page, 0, number, kind) || !isCommitted) {
       throw this.#corrupt(`invalid header in page ${number}`, offset);
     }
     return page;

@@ -7,16 +7,24 @@
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
-import { readUint16, readUint64 } from "../bbolt/page.ts";
 import {
-  DIRECTORY_OFFSET,
+  directoryTree,
   isPacked,
   LEAF_PAGE,
   type LmdbMeta,
+  metaTransactionId,
   NODE_HEADER_BYTES,
+  nodeKeyEnd,
   nodeOffset,
+  nodesCount,
+  PAGE_HEADER_BYTES,
+  pageKind,
+  pageNumber,
+  pageTransactionId,
   type ReadableFile,
+  rootPage,
   TREE_BYTES,
+  treeDepth,
 } from "./lmdb-format.ts";
 
 export interface StaleRoot {
@@ -39,7 +47,7 @@ interface Root {
 export function findStaleRoots(file: ReadableFile, commit: LmdbMeta): StaleRoot[] {
   const { pageBytes, transactionId } = commit;
   const other = file.read(pageBytes - commit.offset, pageBytes, new Uint8Array(pageBytes));
-  const otherId = other.length === pageBytes ? readUint64(other, 152) : -1;
+  const otherId = other.length === pageBytes ? metaTransactionId(other) : -1;
   // A received snapshot has the same commit in both meta pages.
   if (otherId === transactionId) return [];
   const directory = readDirectory(file, commit.page);
@@ -47,7 +55,7 @@ export function findStaleRoots(file: ReadableFile, commit: LmdbMeta): StaleRoot[
   const previous = otherId === transactionId - 1 ? readDirectory(file, other) : null;
   if (previous?.transactionId === otherId) {
     const isOlder = directory.transactionId >= 0 && directory.transactionId < otherId;
-    if (isOlder) return [{ bucket: null, page: readUint64(commit.page, DIRECTORY_OFFSET + 40) }];
+    if (isOlder) return [{ bucket: null, page: rootPage(directoryTree(commit.page)) }];
     return [...roots].flatMap(([bucket, { page, depth, transactionId: writtenId }]) => {
       const before = previous.roots.get(bucket);
       // A tree that shrinks gets an existing page as its root.
@@ -71,7 +79,7 @@ export function findStaleRoots(file: ReadableFile, commit: LmdbMeta): StaleRoot[
 export function findStaleDirectory(file: ReadableFile, commit: LmdbMeta): StaleRoot | undefined {
   const { roots, transactionId } = readDirectory(file, commit.page);
   const isStale = [...roots.values()].some((root) => root.transactionId > transactionId);
-  const page = readUint64(commit.page, DIRECTORY_OFFSET + 40);
+  const page = rootPage(directoryTree(commit.page));
   return isStale ? { bucket: null, page } : undefined;
 }
 
@@ -79,28 +87,27 @@ export function findStaleDirectory(file: ReadableFile, commit: LmdbMeta): StaleR
 function readDirectory(file: ReadableFile, meta: Uint8Array) {
   const pageBytes = meta.length;
   const load = (tree: Uint8Array, length: number): Uint8Array | null => {
-    const number = readUint64(tree, 40);
+    const number = rootPage(tree);
     if ((number + 1) * pageBytes > file.sizeBytes()) return null;
     const page = file.read(number * pageBytes, length, new Uint8Array(length));
-    return readUint64(page, 0) === number ? page : null;
+    return pageNumber(page, 0) === number ? page : null;
   };
   const roots = new Map<string, Root>();
-  const page = load(meta.subarray(DIRECTORY_OFFSET), pageBytes);
-  const isValid =
-    page !== null && readUint16(page, 18) === LEAF_PAGE && isPacked(page, 0, pageBytes);
-  for (let node = 0; isValid && node < readUint16(page, 20) / 2; node++) {
+  const page = load(directoryTree(meta), pageBytes);
+  const isValid = page !== null && pageKind(page, 0) === LEAF_PAGE && isPacked(page, 0, pageBytes);
+  for (let node = 0; isValid && node < nodesCount(page, 0); node++) {
     const at = nodeOffset(page, 0, node);
-    const start = at + NODE_HEADER_BYTES + readUint16(page, at + 6);
+    const start = nodeKeyEnd(page, at);
     const tree = page.subarray(start, start + TREE_BYTES);
-    const header = tree.length === TREE_BYTES ? load(tree, 16) : null;
+    const header = tree.length === TREE_BYTES ? load(tree, PAGE_HEADER_BYTES) : null;
     if (header === null) continue;
     roots.set(bytesToLatin1(page, at + NODE_HEADER_BYTES, start - 1), {
-      page: readUint64(tree, 40),
-      depth: readUint16(tree, 6),
-      transactionId: readUint64(header, 8),
+      page: rootPage(tree),
+      depth: treeDepth(tree),
+      transactionId: pageTransactionId(header, 0),
     });
   }
-  const writtenId = page === null ? -1 : readUint64(page, 8);
+  const writtenId = page === null ? -1 : pageTransactionId(page, 0);
   // An older page at this position says nothing about that commit.
-  return { roots, transactionId: isValid || writtenId > readUint64(meta, 152) ? writtenId : -1 };
+  return { roots, transactionId: isValid || writtenId > metaTransactionId(meta) ? writtenId : -1 };
 }

@@ -9,21 +9,33 @@ import { isCheckpointRecord } from "@kvorum/store";
 import { type BucketName, bucketNames } from "../backend/buckets.ts";
 import {
   BRANCH_PAGE,
-  DIRECTORY_OFFSET,
+  childOf,
+  directoryTree,
+  hasLargeValue,
+  hasRoot,
   isPacked,
-  LARGE_VALUE,
+  isPage,
+  keyAt,
   LEAF_PAGE,
   MAX_DEPTH,
   NODE_HEADER_BYTES,
+  nodeKeyEnd,
   nodeOffset,
+  nodesCount,
+  nodeValueBytes,
   PAGE_HEADER_BYTES,
+  pageNumber,
+  pageTransactionId,
   type ReadableFile,
+  referencedPage,
+  referencedPagesCount,
+  rootPage,
   TREE_BYTES,
+  treeDepth,
+  treeRecordsCount,
 } from "../backend/lmdb-format.ts";
-import { childOf, isPage } from "../backend/lmdb-pages.ts";
 import type { StoredPair } from "../backend/merge.ts";
 import { checkedKey, plainValue } from "../backend/stored-value.ts";
-import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
 import { PAGE_SIZES, readCommits, readOrZeros, staleBuckets } from "./store-commits.ts";
 
 /** A range of keys in which records may be missing. The bounds are exclusive, and null if open. */
@@ -68,12 +80,12 @@ export class ReadableRecords {
       const stale = staleBuckets(file, commit);
       if (stale.includes(null)) continue;
       this.#transactionId = transactionId;
-      for (const node of this.#treeNodes(page.subarray(DIRECTORY_OFFSET))) {
+      for (const node of this.#treeNodes(directoryTree(page))) {
         if (node?.value.length === TREE_BYTES) this.#trees.set(bytesToLatin1(node.key), node.value);
       }
       if (this.#trees.size === 0) continue;
       // If the directory of buckets is stale, the trees are those of its own commit.
-      this.#transactionId = readUint64(this.#page(readUint64(page, DIRECTORY_OFFSET + 40)), 8);
+      this.#transactionId = pageTransactionId(this.#page(rootPage(directoryTree(page))), 0);
       for (const bucket of stale) this.#trees.delete(`${bucket}\0`);
       break;
     }
@@ -103,7 +115,7 @@ export class ReadableRecords {
       if (bucket !== "key") seen.add(bytesToLatin1(node.key));
       if (!isCache) yield record;
     }
-    const lostCount = tree === undefined || !isOrdered ? -1 : readUint64(tree, 32) - count;
+    const lostCount = tree === undefined || !isOrdered ? -1 : treeRecordsCount(tree) - count;
     if (lostCount < 0 || (lostCount > 0 && gaps.length === 0))
       gaps = [{ after: null, before: null }];
     const foundCount = gaps.length === 0 ? 0 : yield* this.#search(bucket, gaps, seen);
@@ -143,7 +155,7 @@ export class ReadableRecords {
       for (const node of this.#leafNodes(page)) {
         const bucket = BY_LIKELIHOOD.find((name) => this.#verified(name, node) !== null);
         if (bucket === undefined) continue;
-        yield { bucket, number, transactionId: readUint64(page, 8) };
+        yield { bucket, number, transactionId: pageTransactionId(page, 0) };
         break;
       }
     }
@@ -151,9 +163,8 @@ export class ReadableRecords {
 
   /** Yields the leaf nodes in order, and null in place of a corrupt page or node. */
   *#treeNodes(tree: Uint8Array): Generator<StoredPair | null, void> {
-    const depth = readUint16(tree, 6);
-    const hasRoot = !tree.subarray(40, TREE_BYTES).every((byte) => byte === 0xff);
-    if (hasRoot) yield* this.#pageNodes(readUint64(tree, 40), Math.min(depth, MAX_DEPTH));
+    const depth = treeDepth(tree);
+    if (hasRoot(tree)) yield* this.#pageNodes(rootPage(tree), Math.min(depth, MAX_DEPTH));
   }
 
   /** @param bounds - the keys that the parent assigns to the page. A stale page often has others. */
@@ -163,15 +174,12 @@ export class ReadableRecords {
     bounds: readonly [from: Uint8Array | null, to: Uint8Array | null] = [null, null],
   ): Generator<StoredPair | null, void> {
     const page = this.#page(number);
-    const count = readUint16(page, 20) / 2;
+    const count = nodesCount(page, 0);
     const [from, to] = bounds;
-    const keyOf = (node: number): Uint8Array => {
-      const at = nodeOffset(page, 0, node) + NODE_HEADER_BYTES;
-      return page.subarray(at, at + readUint16(page, at - 2));
-    };
+    const keyOf = (node: number): Uint8Array => keyAt(page, 0, node);
     const isValid =
       isPage(page, 0, number, depth > 1 ? BRANCH_PAGE : LEAF_PAGE) &&
-      readUint64(page, 8) <= this.#transactionId &&
+      pageTransactionId(page, 0) <= this.#transactionId &&
       isPacked(page, 0, page.length) &&
       (from === null ||
         (depth > 1 && count === 1) ||
@@ -194,14 +202,14 @@ export class ReadableRecords {
     isWanted = (_key: Uint8Array) => true,
   ): Generator<StoredPair | null, void> {
     // If the node count may be corrupt, try as many offsets as a page can have.
-    const count = isPacked(page, 0, page.length) ? readUint16(page, 20) / 2 : page.length / 16;
+    const count = isPacked(page, 0, page.length) ? nodesCount(page, 0) : page.length / 16;
     for (let node = 0; node < count; node++) {
       const at = nodeOffset(page, 0, node);
-      const start = at + NODE_HEADER_BYTES + readUint16(page, at + 6);
+      const start = nodeKeyEnd(page, at);
       const key = page.subarray(at + NODE_HEADER_BYTES, start);
       if (!isWanted(key)) continue;
-      const length = readUint32(page, at);
-      const isLarge = (readUint16(page, at + 4) & LARGE_VALUE) !== 0;
+      const length = nodeValueBytes(page, at);
+      const isLarge = hasLargeValue(page, at);
       const value = isLarge
         ? this.#largeValue(page.subarray(start), length)
         : page.subarray(start, start + length);
@@ -210,9 +218,9 @@ export class ReadableRecords {
   }
 
   #largeValue(reference: Uint8Array, length: number): Uint8Array | null {
-    const offset = readUint64(reference, 0) * this.#pageBytes + PAGE_HEADER_BYTES;
+    const offset = referencedPage(reference, 0) * this.#pageBytes + PAGE_HEADER_BYTES;
     const fits =
-      length <= readUint64(reference, 16) * this.#pageBytes &&
+      length <= referencedPagesCount(reference, 0) * this.#pageBytes &&
       offset + length <= this.#file.sizeBytes();
     return fits ? readOrZeros(this.#file, offset, length) : null;
   }
@@ -237,7 +245,7 @@ export class ReadableRecords {
 export function guessPageBytes(file: ReadableFile): number {
   for (let number = 2; number < 1000; number++) {
     const size = PAGE_SIZES.find(
-      (bytes) => readUint64(readOrZeros(file, number * bytes, 8), 0) === number,
+      (bytes) => pageNumber(readOrZeros(file, number * bytes, PAGE_HEADER_BYTES), 0) === number,
     );
     if (size !== undefined) return size;
   }

@@ -6,14 +6,15 @@
 import type { CorruptionError } from "@kvorum/base";
 import { readLmdbFile } from "../backend/lmdb-file.ts";
 import {
-  FREE_LIST_OFFSET,
   isMetaPage,
   type LmdbMeta,
+  metaPageBytes,
+  metaPagesCount,
+  metaTransactionId,
   type ReadableFile,
 } from "../backend/lmdb-format.ts";
 import { verifyLmdbFile } from "../backend/lmdb-verifier.ts";
 import { findStaleRoots } from "../backend/stale-roots.ts";
-import { readUint32, readUint64 } from "../bbolt/page.ts";
 import { corruptionOf } from "../errors.ts";
 import { VERIFY_SLICE_BYTES } from "../limits.ts";
 
@@ -55,13 +56,13 @@ export function readCommits(file: ReadableFile): LmdbMeta[] {
   for (const pageBytes of PAGE_SIZES) {
     for (const offset of [0, pageBytes]) {
       const page = readOrZeros(file, offset, pageBytes);
-      if (!isMetaPage(page) || readUint32(page, FREE_LIST_OFFSET) !== pageBytes) continue;
+      if (!isMetaPage(page) || metaPageBytes(page) !== pageBytes) continue;
       commits.push({
         page,
         offset,
         pageBytes,
-        pagesCount: readUint64(page, 144) + 1,
-        transactionId: readUint64(page, 152),
+        pagesCount: metaPagesCount(page),
+        transactionId: metaTransactionId(page),
       });
     }
   }
