@@ -22,7 +22,7 @@ function snapshotOf(fill: number): Buffer {
   return Buffer.concat([database, createHash("sha256").update(database).digest()]);
 }
 
-test("SnapshotFile isolates two concurrent saves to the same path", () => {
+test("SnapshotFile isolates two concurrent saves to the same path", async () => {
   const [one, other] = [snapshotOf(1), snapshotOf(2)];
   const slow = new SnapshotFile(path);
   slow.write(one.subarray(0, 700));
@@ -37,7 +37,7 @@ test("SnapshotFile isolates two concurrent saves to the same path", () => {
   ]) {
     slow.write(one.subarray(start, end));
   }
-  slow.finish();
+  await slow.finish();
   assert.deepEqual(readdirSync(root), [slow.partPath.slice(root.length + 1)]);
   slow.publish();
   slow.close();
@@ -46,7 +46,7 @@ test("SnapshotFile isolates two concurrent saves to the same path", () => {
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
-test("SnapshotFile rejects truncated or corrupt data and leaves no file behind", () => {
+test("SnapshotFile rejects truncated or corrupt data and leaves no file behind", async () => {
   const damaged = snapshotOf(1);
   damaged[500] = 7;
   for (const [bytes, message] of [
@@ -59,7 +59,7 @@ test("SnapshotFile rejects truncated or corrupt data and leaves no file behind",
   ] as const) {
     const file = new SnapshotFile(path);
     file.write(bytes);
-    assert.throws(() => file.finish(), { message, exitCode: 5 });
+    await assert.rejects(file.finish(), { message, exitCode: 5 });
     file.close();
     file.close();
     assert.deepEqual(readdirSync(root), []);

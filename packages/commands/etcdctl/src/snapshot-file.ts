@@ -4,7 +4,8 @@
  */
 
 import { createHash, randomBytes } from "node:crypto";
-import { closeSync, fsyncSync, openSync, renameSync, rmSync, statSync, writeSync } from "node:fs";
+import { closeSync, fsync, openSync, renameSync, rmSync, statSync, writeSync } from "node:fs";
+import { BackgroundSync } from "@kvorum/base";
 import { CommandError, ExitCode, errnoText } from "@kvorum/command-kit";
 
 const PRIVATE_MODE = 0o600;
@@ -20,6 +21,7 @@ export class SnapshotFile {
   readonly partPath: string;
   readonly #path: string;
   readonly #descriptor: number;
+  readonly #sync = new BackgroundSync({ syncAsync: (done) => fsync(this.#descriptor, done) });
   readonly #hash = createHash("sha256");
   /** The last bytes received. They are the checksum if no more data follows. */
   #tail: Uint8Array = new Uint8Array(0);
@@ -57,6 +59,7 @@ export class SnapshotFile {
       `write ${this.partPath}`,
     );
     this.#sizeBytes += bytes.length;
+    void this.#sync.wrote(this.#sizeBytes);
     const isLong = bytes.length >= CHECKSUM_BYTES;
     if (isLong) this.#hash.update(this.#tail);
     const unhashed = isLong ? bytes : Buffer.concat([this.#tail, bytes]);
@@ -66,7 +69,7 @@ export class SnapshotFile {
   }
 
   /** Verifies the checksum and fsyncs the file. */
-  finish(): void {
+  async finish(): Promise<void> {
     if (this.#sizeBytes % SECTOR_BYTES !== CHECKSUM_BYTES) {
       throw interrupted(`sha256 checksum not found [bytes: ${this.#sizeBytes}]`);
     }
@@ -77,7 +80,9 @@ export class SnapshotFile {
         `snapshot was corrupted in transit: expected sha256 ${expected}, got ${actual}`,
       );
     }
-    attempt("could not fsync snapshot", () => fsyncSync(this.#descriptor), `sync ${this.partPath}`);
+    await this.#sync.finish().catch((error: unknown) => {
+      throw interrupted(`could not fsync snapshot (sync ${this.partPath}: ${errnoText(error)})`);
+    });
   }
 
   /** Renames the part file to the final path. */

@@ -6,6 +6,7 @@ export {
   CorruptionError,
   FeatureAssertionError,
 } from "./assert.ts";
+export { BackgroundSync } from "./background-sync.ts";
 export { backoff } from "./backoff.ts";
 export { BoundedMap } from "./bounded-map.ts";
 export { BufferedCrc32c } from "./buffered-crc32c.ts";

@@ -185,6 +185,7 @@ test("a takeover renames Go's database only after the new store's name is durabl
   const fixture = await realDirectory();
   await takeOverDatabase({ ...fixture, timers });
   assert.deepEqual(fixture.operations, [
+    "sync tmp-import/kvorum.mdb",
     "rename to kvorum.mdb",
     "sync .",
     "rename to db.imported",
@@ -196,7 +197,7 @@ test("install() of a received store syncs its name", async () => {
   const { directory, path, engine, operations } = await realDirectory();
   const { content } = await engine.build({ path, directory });
   (await engine.copies!.take({ path: content as string, directory })).install();
-  assert.deepEqual(operations, ["rename to kvorum.mdb", "sync ."]);
+  assert.deepEqual(operations, ["sync tmp-import/kvorum.mdb", "rename to kvorum.mdb", "sync ."]);
 });
 
 test("replace() and defragment() make the new file and its name durable", async (t) => {
@@ -205,7 +206,7 @@ test("replace() and defragment() make the new file and its name durable", async 
   t.after(() => backend.close());
   const renames = ["rename to kvorum.mdb", "rename to kvorum.mdb-lock", "sync ."];
   await promisify(backend.replace.bind(backend))(await engine.build({ path, directory }));
-  assert.deepEqual(operations.splice(0), renames);
+  assert.deepEqual(operations.splice(0), ["sync tmp-import/kvorum.mdb", ...renames]);
   await backend.defragment();
   assert.deepEqual(operations, ["sync kvorum.mdb.1.tmp", ...renames]);
 });

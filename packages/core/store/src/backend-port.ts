@@ -144,3 +144,35 @@ export interface RecordCopies {
    */
   areRight(): boolean;
 }
+
+/**
+ * Receives records in key order. The bytes are valid only during the call. `checksum` is the CRC-32C of
+ * the value as a signed integer, if it was requested with `needsChecksums`.
+ */
+export interface RecordSink {
+  add(key: Uint8Array, value: Uint8Array, checksum?: number): void;
+  /** Like `add`, for a key at `bytes[start..keyEnd]` whose value follows it up to `end`. */
+  addAdjacent(
+    bytes: Uint8Array,
+    start: number,
+    keyEnd: number,
+    end: number,
+    checksum?: number,
+  ): void;
+}
+
+export interface RevisionSource {
+  /**
+   * Incrementally passes the verified records of bucket `key` to the sink, and returns their number.
+   * It is faster than a scan. With `needsOnlyLengths`, the values are neither verified nor meaningful.
+   * @throws CorruptionError
+   */
+  copyRevisions?(
+    sink: RecordSink,
+    range: {
+      readonly start: Uint8Array;
+      readonly needsOnlyLengths?: boolean;
+      readonly needsChecksums?: boolean;
+    },
+  ): Generator<void, number>;
+}

@@ -22,6 +22,8 @@ export type {
   Backend,
   ChecksumSlice,
   RecordCopies,
+  RecordSink,
+  RevisionSource,
   SliceChecksum,
 } from "./backend-port.ts";
 export { type BucketName, ETCD_BUCKETS } from "./backend-port.ts";

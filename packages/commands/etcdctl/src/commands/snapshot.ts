@@ -79,7 +79,7 @@ async function download(call: CommandCall, session: Session, path: string): Prom
       file.write(blob);
     }
     log({ logger: "client", message: "completed snapshot read; closing", fields: {} });
-    file.finish();
+    await file.finish();
     log({
       message: "fetched snapshot",
       fields: {

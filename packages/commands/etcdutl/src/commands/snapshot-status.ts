@@ -16,7 +16,7 @@ import {
   wrapExpectedError,
 } from "@kvorum/offline";
 import { fastCrc32c } from "@kvorum/storage";
-import { LiveKeyCount } from "@kvorum/store";
+import { LiveKeyCount, type RecordSink } from "@kvorum/store";
 import { requireCurrent } from "./current-database.ts";
 import { openBackup } from "./open-backup.ts";
 import { databaseArgument, requireFile } from "./open-file.ts";
@@ -45,10 +45,11 @@ export async function run(call: CommandCall): Promise<number> {
   const progress = new Progress(call.terminal, call.flags.string("write-out"));
   try {
     const { database } = file;
-    progress.begin(`checking ${path}`, 2 * database.sizeBytes);
-    checkIntegrity(database);
+    progress.begin(`checking ${path}`, database.sizeBytes);
+    const summary = new RecordSummary();
+    checkIntegrity(database, summary, progress);
     requireCurrent(call, database, "inspect");
-    const status = statusOf(database, progress);
+    const status = statusOf(database, summary);
     progress.end();
     render(format, statusRendering(status), (bytes) => call.terminal.writeOut(bytes));
     return ExitCode.Success;
@@ -60,11 +61,35 @@ export async function run(call: CommandCall): Promise<number> {
   }
 }
 
-function checkIntegrity(database: DatabaseFile): void {
+/** Hashes all records and counts the keys, while the file is being validated. */
+class RecordSummary implements RecordSink {
+  readonly hash = new BufferedCrc32c(fastCrc32c);
+  readonly keys = new LiveKeyCount();
+  doneBytes = 0;
+  #isInKeyBucket = false;
+
+  beginBucket(name: string): this {
+    this.hash.add(utf8ToBytes(name));
+    this.#isInKeyBucket = name === "key";
+    return this;
+  }
+
+  add(key: Uint8Array, value: Uint8Array): void {
+    this.hash.add(key);
+    this.hash.add(value);
+    if (this.#isInKeyBucket) this.keys.add(key, value);
+    this.doneBytes += key.length + value.length;
+  }
+
+  addAdjacent(bytes: Uint8Array, start: number, keyEnd: number, end: number): void {
+    this.add(bytes.subarray(start, keyEnd), bytes.subarray(keyEnd, end));
+  }
+}
+
+function checkIntegrity(database: DatabaseFile, summary: RecordSummary, progress: Progress): void {
   try {
-    for (const _slice of database.check()) {
-      // No need to yield: nothing else runs on this thread.
-    }
+    for (const _ of database.check((name) => summary.beginBucket(name)))
+      progress.at(summary.doneBytes);
     database.readKeyspace();
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error;
@@ -76,22 +101,7 @@ function checkIntegrity(database: DatabaseFile): void {
   }
 }
 
-function statusOf(database: DatabaseFile, progress: Progress): SnapshotStatus {
-  const hash = new BufferedCrc32c(fastCrc32c);
-  const keys = new LiveKeyCount();
-  let doneBytes = 0;
-  let recordsCount = 0;
-  for (const bucket of database.buckets) {
-    hash.add(utf8ToBytes(bucket));
-    database.scan(bucket, (key, value) => {
-      hash.add(key);
-      hash.add(value);
-      if (bucket === "key") keys.add(key, value);
-      doneBytes += key.length + value.length;
-      if (++recordsCount % 1000 === 0) progress.at(doneBytes);
-      return true;
-    });
-  }
+function statusOf(database: DatabaseFile, { hash, keys }: RecordSummary): SnapshotStatus {
   // Decode immediately: the bytes that the view returns are valid only until the next read.
   const version = bytesToUtf8(
     database.view.get("meta", utf8ToBytes("storageVersion")) ?? new Uint8Array(0),

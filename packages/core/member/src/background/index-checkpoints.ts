@@ -113,11 +113,13 @@ export class IndexCheckpoints {
       this.#isRunning = false;
       for (const resolve of this.#waiters.splice(0)) resolve();
     };
-    this.#jobs.run(this.#write(), end, (error) => {
+    const failed = (error: unknown): void => {
       end();
       // A RequestError means that the job was aborted, not that it failed. This happens when a
       // snapshot replaces the store, and at shutdown, which writes its own checkpoint.
       if (!(error instanceof RequestError)) this.#failed(error);
-    });
+    };
+    // The other jobs serve clients' requests.
+    this.#jobs.run(this.#write(), end, failed, { isLowPriority: true });
   }
 }

@@ -23,11 +23,17 @@ function fixture() {
     }
     return name;
   }
-  const start = (name: string, steps: number, stepMs = 1 / 4): (() => void) =>
+  const start = (
+    name: string,
+    steps: number,
+    stepMs = 1 / 4,
+    isLowPriority = false,
+  ): (() => void) =>
     jobs.run(
       count(name, steps, stepMs),
       (result) => results.push(result),
       (error) => failures.push(error),
+      { isLowPriority },
     );
   return { loop, jobs, log, results, failures, slices, start };
 }
@@ -113,4 +119,14 @@ test("run() reports an error that a job throws", () => {
   }
   jobs.run(broken(), unexpected, (error) => failures.push(error));
   assert.match(String(failures[0]), /broken/);
+});
+
+test("a low-priority job advances slowly while another job runs, and normally afterwards", () => {
+  const { loop, log, results, start } = fixture();
+  start("a", 100, 1, true);
+  start("b", 100, 1);
+  loop.drain();
+  assert.deepEqual(results, ["b", "a"]);
+  const concurrentCount = log.indexOf("b99") - 99;
+  assert.ok(concurrentCount > 3 && concurrentCount < 10, `${concurrentCount} steps`);
 });

@@ -3,6 +3,9 @@
 import type { Clock, Scheduler, Task } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 
+/** While other jobs run, a low-priority job uses one of this many slices, so that it still finishes. */
+const LOW_PRIORITY_INTERVAL = 16;
+
 export interface SlicedJobsOptions {
   readonly scheduler: Scheduler;
   readonly clock: Clock;
@@ -24,11 +27,13 @@ export class SlicedJobs {
    * Runs `generator` in time slices, and returns a function that cancels the job. The first slice
    * runs synchronously if the scheduler's time budget allows. Unless the job is canceled, exactly
    * one of `done` and `failed` is called.
+   * @param options.isLowPriority - whether the job skips most of its slices while other jobs run.
    */
   run<Result>(
     generator: Generator<void, Result>,
     done: (result: Result) => void,
     failed: (error: unknown) => void,
+    { isLowPriority = false } = {},
   ): () => void {
     if (this.#isClosed) {
       failed(new RequestError("Stopped"));
@@ -44,7 +49,10 @@ export class SlicedJobs {
       cancel();
       failed(error);
     };
+    let offeredCount = 0;
     const task: Task = (deadlineMs) => {
+      const mayYield = isLowPriority && this.#waiting.size > 1;
+      if (mayYield && ++offeredCount % LOW_PRIORITY_INTERVAL !== 0) return true;
       const startMs = clock.monotonicMs();
       this.#waiting.delete(task);
       try {

@@ -11,6 +11,8 @@ import {
   LockedLog,
   type LogGate,
   type Repair,
+  type SnapshotFiles,
+  type StartSnapshot,
 } from "@kvorum/storage";
 import { loadKeyIndex, type StoredIndex } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
@@ -66,15 +68,17 @@ export function repairReport(logger: Logger): (repair: Repair) => void {
     });
 }
 
-/** Verifies the whole log, repairs a torn tail, and returns the snapshot records. */
+/** Verifies the part of the log that a startup needs, repairs a torn tail, and chooses the snapshot. */
 export async function verifyLog(
   { walDirectory: directory }: DataDirectory,
+  snapshotFiles: SnapshotFiles,
   environment: StepEnvironment & Pick<MemberEnvironment, "fileSystem">,
-): Promise<LockedLog["records"]["snapshots"]> {
+): Promise<StartSnapshot> {
   const { fileSystem, logger } = environment;
   const work = LockedLog.openIncrementally({
     directory,
     fileSystem,
+    likelyStarts: snapshotFiles.list().map(({ index }) => index),
     onRepair: repairReport(logger),
     onObsoleteCorruption: ({ message }) =>
       logger.warn("ignored a corrupt WAL segment that is no longer needed; check the disk", {
@@ -83,7 +87,7 @@ export async function verifyLog(
   });
   const log = await runLongStep("verifying the WAL", work, environment);
   log.close();
-  return log.records.snapshots;
+  return snapshotFiles.choose(log.records.snapshots);
 }
 
 /** Verifies the store as far as its last shutdown requires, and opens it. */

@@ -24,7 +24,7 @@ export async function installReceived(
 ): Promise<{ readonly snapshotIndex: number } | null> {
   const { directory, snapshotFiles, environment } = task;
   if (!directory.hasWal || snapshotFiles.databases().length === 0) return null;
-  const start = snapshotFiles.choose(await verifyLog(directory, environment));
+  const start = await verifyLog(directory, snapshotFiles, environment);
   let failure: unknown = null;
   const backend = await openVerifiedBackend(directory, environment, {
     logGate: OFFLINE_GATE,

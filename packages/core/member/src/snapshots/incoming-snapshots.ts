@@ -6,7 +6,7 @@
  */
 
 import { join } from "node:path";
-import { type Clock, formatSize, messageOf, type Timers } from "@kvorum/base";
+import { BackgroundSync, type Clock, formatSize, messageOf, type Timers } from "@kvorum/base";
 import { SnapshotRejected, type SnapshotSink } from "@kvorum/peer";
 import type { raftpb } from "@kvorum/proto";
 import {
@@ -50,9 +50,6 @@ interface Arriving {
   readonly tree: SnapshotTree | null;
   readonly guardedInstall: GuardedInstall;
 }
-
-/** An incoming database is synced each time this many bytes have been written. */
-const BYTES_PER_SYNC = 16 << 20;
 
 export class IncomingSnapshots {
   readonly #options: IncomingSnapshotsOptions;
@@ -106,11 +103,7 @@ export class IncomingSnapshots {
     // Compute checksums only for bbolt files, which have none. Records in Kvorum's format already
     // have checksums.
     const checksums = arriving.isCopy ? null : new BlockChecksums();
-    // Sync in the background while receiving, so that the final sync is short.
-    let syncedBytes = 0;
-    let isSyncing = false;
-    let synced: Promise<void> = Promise.resolve();
-    let syncError: Error | null = null;
+    const sync = new BackgroundSync(file);
     let isAbandoned = false;
     const abandon = (): void => {
       if (isAbandoned) return;
@@ -124,24 +117,12 @@ export class IncomingSnapshots {
         file.write(offset, chunk);
         checksums?.add(chunk);
         offset += chunk.length;
-        if (isSyncing || offset - syncedBytes < BYTES_PER_SYNC) return;
-        isSyncing = true;
-        syncedBytes = offset;
-        synced = new Promise((resolve) => {
-          file.syncAsync((error) => {
-            isSyncing = false;
-            syncError ??= error;
-            resolve();
-          });
-        });
+        void sync.wrote(offset);
       },
       finish: async () => {
         try {
           await this.#options.files.run(async (signal) => {
-            // The OS reports a writeback error only once, so the final sync would miss it.
-            await synced;
-            if (syncError !== null) throw syncError;
-            await this.#keep(file, path, { arriving, checksums });
+            await this.#keep(file, path, { arriving, checksums, sync });
             const tookMs = this.#options.clock.monotonicMs() - startMs;
             this.#options.metrics.snapDbSaveDuration.observe(tookMs / 1000);
             this.#options.logger.info("saved database snapshot to disk", {
@@ -168,13 +149,15 @@ export class IncomingSnapshots {
   async #keep(
     file: OpenFile,
     path: string,
-    { arriving, checksums }: { arriving: Arriving; checksums: BlockChecksums | null },
+    {
+      arriving,
+      checksums,
+      sync,
+    }: { arriving: Arriving; checksums: BlockChecksums | null; sync: BackgroundSync },
   ): Promise<void> {
     const { disk, clock, metrics } = this.#options;
     const startMs = clock.monotonicMs();
-    await new Promise<void>((resolve, reject) => {
-      file.syncAsync((error) => (error === null ? resolve() : reject(error)));
-    });
+    await sync.finish();
     metrics.snapDbFsyncDuration.observe((clock.monotonicMs() - startMs) / 1000);
     file.close();
     // If the member crashes before the store is replaced, the file may stay on disk for a long time

@@ -20,7 +20,7 @@ import type { Disk } from "../disk/disk.ts";
 
 /** Interval between checks for files to purge. */
 export const PURGE_INTERVAL_MS = 30_000;
-/** Files are also purged after this many bytes of WAL, because a startup verifies every segment. */
+/** Files are also purged after this many bytes of WAL, so that heavy writes do not fill the disk. */
 export const PURGE_INTERVAL_BYTES = 128 << 20;
 /** Minimum interval between snapshots in milliseconds, because each costs several syncs. */
 const MIN_INTERVAL_MS = 1000;

@@ -1,5 +1,5 @@
 /**
- * The on-disk format of an LMDB file, for code that reads it without LMDB. All integers are
+ * The on-disk format of an LMDB file, for code that reads or writes it without LMDB. All integers are
  * little-endian. The page size is that of the host that created the file. Other modules use the
  * accessors below, and contain no offsets.
  *
@@ -18,11 +18,12 @@
  */
 
 import { CorruptionError } from "@kvorum/base";
-import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
+import { putUint32, putUint64, readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
 import type { OpenFile } from "../file-system.ts";
 
 export const PAGE_HEADER_BYTES = 24;
 export const NODE_HEADER_BYTES = 8;
+export const NODE_OFFSET_BYTES = 2;
 export const TREE_BYTES = 48;
 export const OVERFLOW_REFERENCE_BYTES = 24;
 export const MAX_DEPTH = 32;
@@ -177,6 +178,71 @@ export const referencedTransactionId = (bytes: Uint8Array, at: number): number =
   readUint64(bytes, at + 8);
 export const referencedPagesCount = (bytes: Uint8Array, at: number): number =>
   readUint64(bytes, at + 16);
+
+/** @param word - the last 32 bits of the header: `boundsOf` for a tree page, or an overflow's page count. */
+export function writePageHeader(
+  page: Uint8Array,
+  header: { number: number; transactionId: number; kind: number; word: number },
+): void {
+  putUint64(page, 0, header.number);
+  putUint64(page, 8, header.transactionId);
+  putUint32(page, 16, header.kind << 16);
+  putUint32(page, 20, header.word);
+}
+
+/** Encodes a page's node count and the offset of its lowest node. */
+export const boundsOf = (count: number, lowest: number): number =>
+  (NODE_OFFSET_BYTES * count) | ((lowest - PAGE_HEADER_BYTES) << 16);
+
+export function writeNodeOffset(page: Uint8Array, node: number, at: number): void {
+  page[PAGE_HEADER_BYTES + NODE_OFFSET_BYTES * node] = at - PAGE_HEADER_BYTES;
+  page[PAGE_HEADER_BYTES + NODE_OFFSET_BYTES * node + 1] = (at - PAGE_HEADER_BYTES) >>> 8;
+}
+
+export function writeLeafNode(
+  page: Uint8Array,
+  at: number,
+  keyBytes: number,
+  valueBytes: number,
+  flags: number,
+): void {
+  putUint32(page, at, valueBytes);
+  putUint32(page, at + 4, flags | (keyBytes << 16));
+}
+
+export function writeBranchNode(
+  page: Uint8Array,
+  at: number,
+  keyBytes: number,
+  child: number,
+): void {
+  writeLeafNode(page, at, keyBytes, child >>> 0, Math.floor(child / 0x1_0000_0000));
+}
+
+export function writeReference(
+  page: Uint8Array,
+  at: number,
+  reference: { number: number; transactionId: number; count: number },
+): void {
+  putUint64(page, at, reference.number);
+  putUint64(page, at + 8, reference.transactionId);
+  putUint64(page, at + 16, reference.count);
+}
+
+export function writeTree(
+  tree: Uint8Array,
+  fields: Record<"depth" | "branches" | "leaves" | "overflows" | "records" | "root", number>,
+): void {
+  tree[6] = fields.depth;
+  putUint64(tree, 8, fields.branches);
+  putUint64(tree, 16, fields.leaves);
+  putUint64(tree, 24, fields.overflows);
+  putUint64(tree, 32, fields.records);
+  putUint64(tree, 40, fields.root);
+}
+
+export const writeMetaPagesCount = (meta: Uint8Array, count: number): void =>
+  putUint64(meta, 144, count - 1);
 
 export function storeCorruption(file: string, what: string, offset: number): CorruptionError {
   return new CorruptionError(`the store is corrupt: ${what}`, { file, offset });

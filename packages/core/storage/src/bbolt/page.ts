@@ -96,8 +96,7 @@ export function writePageHeader(
   at: number,
   header: { id: number; flags: number; count: number; overflow: number },
 ): void {
-  putUint32(target, at, header.id >>> 0);
-  putUint32(target, at + 4, Math.floor(header.id / TWO_32));
+  putUint64(target, at, header.id);
   target[at + 8] = header.flags;
   target[at + 9] = header.flags >>> 8;
   target[at + 10] = header.count;
@@ -110,6 +109,11 @@ export function putUint32(target: Uint8Array, at: number, value: number): void {
   target[at + 1] = value >>> 8;
   target[at + 2] = value >>> 16;
   target[at + 3] = value >>> 24;
+}
+
+export function putUint64(target: Uint8Array, at: number, value: number): void {
+  putUint32(target, at, value >>> 0);
+  putUint32(target, at + 4, Math.floor(value / TWO_32));
 }
 
 export function readUint16(bytes: Uint8Array, at: number): number {

@@ -3,30 +3,20 @@
  * leave a valid file.
  */
 
+import { BackgroundSync } from "@kvorum/base";
 import type { OpenFile } from "../file-system.ts";
 import { BboltEncoder } from "./encoder.ts";
 
 export class BboltWriter extends BboltEncoder {
+  /** During a large export, the caller should report `sizeBytes` to it periodically. */
+  readonly sync: BackgroundSync;
   readonly #file: OpenFile;
-  #syncedBytes = 0;
 
   /** @param options.file - an empty file that is open for writing. */
   constructor({ file, pageBytes }: { file: OpenFile; pageBytes?: number }) {
     super((offset, pages) => file.write(offset, pages), pageBytes);
     this.#file = file;
-  }
-
-  /** Bytes added since the last sync. During a large export, the caller should sync periodically. */
-  get unsyncedBytes(): number {
-    return this.sizeBytes - this.#syncedBytes;
-  }
-
-  /** Syncs the written data without blocking this thread. */
-  sync(): Promise<void> {
-    this.#syncedBytes = this.sizeBytes;
-    return new Promise((resolve, reject) => {
-      this.#file.syncAsync((error) => (error === null ? resolve() : reject(error)));
-    });
+    this.sync = new BackgroundSync(file);
   }
 
   /**
@@ -35,9 +25,9 @@ export class BboltWriter extends BboltEncoder {
   async finish(): Promise<number> {
     const metaPages = this.end();
     // All pages that the meta pages reference must be durable before the meta pages are written.
-    await this.sync();
+    await this.sync.finish();
     this.#file.write(0, metaPages);
-    await this.sync();
+    await this.sync.finish();
     return this.sizeBytes;
   }
 }

@@ -249,7 +249,7 @@ test("exportBbolt() and buildStore() stop at the next yield point when aborted",
   const exported = join(directory, "exported");
   const exporting = exportBbolt({ view, fileSystem, path: exported, ...interrupted(1) });
   await assert.rejects(exporting, stopped);
-  for (const pausesCount of [0, 3, 12]) {
+  for (const pausesCount of [0, 2, 4]) {
     const building = buildStore({ path, directory, fileSystem, ...interrupted(pausesCount) });
     await assert.rejects(building, stopped);
   }

@@ -34,6 +34,11 @@ export class LockedLog {
     /** If false, a torn tail is an error and nothing is written. */
     mayRepair?: boolean;
     onRepair?: (repair: Repair) => void;
+    /**
+     * The indexes of the snapshot files, newest first. If the log can start at one of them, the
+     * segments before it are not read, and `records` omits their snapshots.
+     */
+    likelyStarts?: readonly number[];
     /** Called if a segment is corrupt, but precedes the snapshot from which the log is read. */
     onObsoleteCorruption?: (error: CorruptionError) => void;
   }): LockedLog {
@@ -50,7 +55,7 @@ export class LockedLog {
     const lastSegment = fileSystem.open(path, "write");
     try {
       lockOrThrow(lastSegment);
-      const read = () => readNeededRecords(options, segments);
+      const read = () => readNewestRecords(options, segments);
       const onRepair = options.onRepair ?? null;
       const records =
         options.mayRepair === false
@@ -89,6 +94,22 @@ export class LockedLog {
   close(): void {
     this.#lastSegment.close();
   }
+}
+
+/** Reads as few segments as `likelyStarts` allows. The last snapshot is that of the whole log. */
+function* readNewestRecords(
+  options: Parameters<typeof LockedLog.open>[0],
+  segments: readonly SegmentName[],
+): Generator<void, SnapshotRecords> {
+  // A crash can leave the newest file without a committed record, but rarely the one before it.
+  for (const start of options.likelyStarts?.slice(0, 2) ?? []) {
+    const first = segments.findLastIndex(({ index }) => index <= start);
+    if (first <= 0) break;
+    const records = yield* readNeededRecords(options, segments.slice(first));
+    const last = records.snapshots.at(-1);
+    if (last?.confState != null && last.index >= segments[first]!.index) return records;
+  }
+  return yield* readNeededRecords(options, segments);
 }
 
 /** Like `readSnapshotRecords`, but skips corrupt segments if a later snapshot makes them obsolete. */

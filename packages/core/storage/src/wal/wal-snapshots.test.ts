@@ -2,7 +2,18 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { create, entries, freshDisk, open, save, state } from "../testing/wal-fixture.ts";
+import { raftpb } from "@kvorum/proto";
+import {
+  create,
+  directory,
+  entries,
+  firstSegment,
+  freshDisk,
+  open,
+  save,
+  state,
+} from "../testing/wal-fixture.ts";
+import { LockedLog } from "./locked-log.ts";
 import type { Wal } from "./wal.ts";
 
 const at = (index: number) => ({ index, term: 1, confState: null });
@@ -58,4 +69,45 @@ test("a cut after a leader's snapshot does not hide its record, also after a res
     wal.close();
     assert.equal(open(disk, at(100)).hardState?.term, 199);
   }
+});
+
+test("LockedLog reads only the segments from a likely start, and finds the same last snapshot", () => {
+  const disk = freshDisk();
+  const wal = create(disk);
+  for (let first = 1; first < 200; first += 10) {
+    save(wal, entries(first, first + 9, 200), state(first + 8));
+    if (first % 50 !== 1) continue;
+    wal.saveSnapshot({ ...at(first + 5), confState: raftpb.createConfState() });
+    wal.sync();
+  }
+  wal.close();
+  const read = (likelyStarts: number[]) => {
+    let readsFirstSegment = false;
+    const onObsoleteCorruption = () => void (readsFirstSegment = true);
+    const log = LockedLog.open({
+      fileSystem: disk.fileSystem(),
+      directory,
+      likelyStarts,
+      onObsoleteCorruption,
+    });
+    log.close();
+    assert.equal(log.records.snapshots.at(-1)!.index, 156);
+    return readsFirstSegment;
+  };
+  disk.damage(`${directory}/${firstSegment}`, { offset: 400, mask: 1 });
+  // The files at 190 and 200 have no records.
+  assert.deepEqual([[156], [106], [200, 156], [200, 190], []].map(read), [
+    false,
+    false,
+    false,
+    true,
+    true,
+  ]);
+
+  const needed = disk
+    .fileSystem()
+    .list(directory)
+    .findLast((name) => name.endsWith(".wal") && Number.parseInt(name.slice(17), 16) <= 156);
+  disk.damage(`${directory}/${needed}`, { offset: 400, mask: 1 });
+  assert.throws(() => read([156]), { name: "CorruptionError" });
 });

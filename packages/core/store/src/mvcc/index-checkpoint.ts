@@ -43,7 +43,7 @@ import {
 import { DecodeError, Reader, writeCounter, writePair } from "@kvorum/proto";
 import type { Backend, BucketName } from "../backend-port.ts";
 import { KeyIndex } from "./key-index.ts";
-import { CHECKPOINT_PAGE_BYTES } from "./limits.ts";
+import { CHECKPOINT_PAGE_BYTES, KEYS_AHEAD } from "./limits.ts";
 import { decodeUint64, encodeUint64 } from "./revision-key.ts";
 
 const HEADER_KEY = utf8ToBytes("index");
@@ -56,8 +56,6 @@ const HAS_SUB = 4;
 const IS_CONTINUED = 8;
 /** Maximum size of an entry, excluding its key and older revisions. */
 const ENTRY_OVERHEAD_BYTES = 68;
-/** Number of keys prefetched from memory before they are written. */
-const KEYS_AHEAD = 64;
 /** Keys per step, which takes up to a millisecond. A page can hold many more. */
 const STEP_KEYS = 1000;
 /** Maximum encoded size of one older revision. */
@@ -106,6 +104,7 @@ export function* writeIndexCheckpoint(
       const count = cursor.take(ids);
       isDone = count < KEYS_AHEAD;
       index.touch(ids, count);
+      index.touchChecksums(ids, count);
       let i = 0;
       while (i < count && keysCount + i < stepEnd && !page.isFull) page.add(index, ids[i++]!);
       keysCount += i;

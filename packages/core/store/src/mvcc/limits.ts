@@ -79,3 +79,6 @@ export const RESPONSE_COPY_BYTES = 64 * 1024;
 
 /** A page of the index checkpoint is closed once it has this many bytes. */
 export const CHECKPOINT_PAGE_BYTES = 64 * 1024;
+
+/** Number of keys that a pass over the whole index prefetches from memory at a time. */
+export const KEYS_AHEAD = 64;

@@ -81,7 +81,8 @@ test("loadKeyIndex() reads the records in slices, and detects a missing one", ()
   for (const key of ["a", "b", "c"]) h.put(key, "v".repeat(REBUILD_SLICE_BYTES / 2));
   const load = (count: number) =>
     loadKeyIndex(h.backend, { crc32c, hashSeed: 0, expected: { count, file: "store" } });
-  assert.equal([...load(3)].length, 2);
+  // Two steps read the records, and one orders the keys.
+  assert.equal([...load(3)].length, 3);
   assert.equal(finishSteps(load(3)).index.liveCount, 3);
   assert.throws(() => finishSteps(load(4)), /bucket key has 3 records, expected 4/);
 });
