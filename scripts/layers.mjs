@@ -148,7 +148,7 @@ export function* groupOrderFindings(table) {
  */
 export const folderLayers = {
   "core/member":
-    "common disk log snapshots peers leadership background reads leases cluster history wiring",
+    "common disk log snapshots peers leadership background reads leases cluster divergence wiring",
   "core/server": `process config memory metrics auth tls cluster listeners redirects calls services
     http gateway v2 member extensions command`,
 };

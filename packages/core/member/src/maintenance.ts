@@ -12,7 +12,7 @@ import { type StreamedDatabase, streamDatabase } from "./disk/database-stream.ts
 import { defragment } from "./disk/defragmentation.ts";
 import type { Disk } from "./disk/disk.ts";
 import type { FileJobs } from "./disk/file-jobs.ts";
-import type { PacedHashes } from "./history/paced-hashes.ts";
+import type { PacedHashes } from "./divergence/paced-hashes.ts";
 
 export interface Maintenance {
   /** Whether a write of this cost fits the quota. If not, proposes the NOSPACE alarm. */

@@ -6,9 +6,9 @@
 import type { LogArchive } from "@kvorum/raft";
 import { StateMaintenance } from "./maintenance.ts";
 import { createContext, type MemberDependencies } from "./wiring/context.ts";
+import { createHistory, type HistoryParts } from "./wiring/divergence.ts";
 import { createDuties } from "./wiring/duties.ts";
 import { ForwardReference } from "./wiring/forward-reference.ts";
-import { createHistory, type HistoryParts } from "./wiring/history.ts";
 import { createLog } from "./wiring/log.ts";
 import { createPeers } from "./wiring/peers.ts";
 import { createRequests } from "./wiring/requests.ts";

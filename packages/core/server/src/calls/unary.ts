@@ -19,6 +19,8 @@ export interface Gate {
    * makes.
    */
   readonly learner: boolean | "system";
+  /** Whether clients reopen this stream after a redirect. */
+  readonly isResumable?: boolean;
 }
 
 export const unaryGate: Gate = { type: "unary", learner: false };
@@ -29,8 +31,7 @@ export const learnerGate: Gate = { type: "unary", learner: true };
  */
 export const maintenanceGate: Gate = { type: "unary", learner: "system" };
 export const streamGate: Gate = { type: "stream", learner: false };
-/** The gate for streams that clients reopen after a redirect. */
-export const resumableStreamGate: Gate = { ...streamGate };
+export const resumableStreamGate: Gate = { ...streamGate, isResumable: true };
 export const learnerStreamGate: Gate = { type: "stream", learner: true };
 
 /**
@@ -46,7 +47,7 @@ export function gateError(member: GrpcMember, call: CallContext, gate: Gate): Re
   const rejection = member.clientRequests.count(gate.type, call.metadata("client-api-version"));
   if (rejection !== null) return rejection;
   if (!member.replica.leadership.expectsLeader && call.metadata("hasleader") === "true") {
-    const isRetried = gate.type === "unary" || gate === resumableStreamGate;
+    const isRetried = gate.type === "unary" || gate.isResumable === true;
     return new RequestError(
       isRetried && member.redirects.replacesNoLeader(call) ? "Redirected" : "NoLeader",
     );

@@ -3,8 +3,8 @@
 import type { Clock, Timers } from "@kvorum/base";
 import type { Route, SlowCall } from "@kvorum/http2";
 import type { MethodDescriptor } from "@kvorum/proto";
+import type { BufferedMessages } from "../http/buffers/buffered-messages.ts";
 import type { HttpBuffers } from "../http/buffers/http-buffers.ts";
-import type { IncompleteRequests } from "../http/buffers/incomplete-requests.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { JoinBudget } from "./chunk-joiner.ts";
 import type { GatewayLimits } from "./limits.ts";
@@ -17,7 +17,7 @@ export interface CallOptions {
   readonly certificateUser: string | null;
   readonly deadlineMs: number | null;
   readonly limits: GatewayLimits;
-  readonly incomplete: IncompleteRequests;
+  readonly incomplete: BufferedMessages;
   readonly buffers: HttpBuffers;
   readonly joinBudget: JoinBudget;
   readonly clock: Clock;

@@ -7,8 +7,8 @@ import type { Clock, Timers } from "@kvorum/base";
 import { type GrpcRoutes, parseGrpcTimeout } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
 import { gatewayCertificateUser } from "../auth/identity.ts";
+import type { BufferedMessages } from "../http/buffers/buffered-messages.ts";
 import { HttpBuffers } from "../http/buffers/http-buffers.ts";
-import type { IncompleteRequests } from "../http/buffers/incomplete-requests.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { callMetadata, MetadataError } from "./call-metadata.ts";
 import type { CallObserver } from "./call-options.ts";
@@ -36,7 +36,7 @@ export class Gateway {
   messageBytesReceived = 0;
   messageBytesSent = 0;
   readonly limits: GatewayLimits;
-  readonly incomplete: IncompleteRequests;
+  readonly incomplete: BufferedMessages;
   readonly #buffers: HttpBuffers;
   readonly #joinBudget: JoinBudget;
   readonly #options: GatewayOptions;

@@ -8,7 +8,7 @@ import { type TestContext, test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { searchSeeds, seedSetting } from "@kvorum/base/testing";
 import { CATALOG_ROOT, CatalogView, DEFAULT_LAYOUT } from "@kvorum/catalog";
-import type { CatalogFollower } from "@kvorum/library/catalog";
+import type { ViewFollower } from "@kvorum/library/catalog";
 import { pause } from "@kvorum/transport";
 import { VisibleCatalog } from "../member/api/visible-catalog.ts";
 import type { ConsulRequest } from "./http/route.ts";
@@ -46,7 +46,7 @@ async function expectedBody({ keys, readable }: State, url: string): Promise<unk
     Array.from(keys, ([key, entry]) => ({ key, entry })),
     1,
   );
-  const follower = { view, revision: 1 } as unknown as CatalogFollower;
+  const follower = { view, revision: 1 } as unknown as ViewFollower;
   const read = async (request: ConsulRequest, query: CatalogQuery) => {
     const catalog = await VisibleCatalog.open(follower, request.calls, { stale: true });
     const { name, services } = view.datacenter(request.query.get("dc") ?? "dc1")!;

@@ -9,7 +9,7 @@ import {
   memoryLimits,
 } from "@kvorum/catalog";
 import { localClient } from "@kvorum/feature-kit/local-client";
-import { CatalogFollower } from "@kvorum/library/catalog";
+import { ViewFollower } from "@kvorum/library/catalog";
 import type { ExtensionHost } from "@kvorum/server/extension";
 import { SKYDNS_LABEL_BYTES } from "./limits.ts";
 import type { SkydnsZone } from "./zones/skydns-zone.ts";
@@ -36,7 +36,7 @@ export class SkydnsFeed {
     const etcd = localClient(this.#host, "system");
     try {
       const options = { prefixes: [this.#zone.path], serializable: true };
-      await new CatalogFollower<SkydnsFeed>(etcd, this, options).run(this.#host.stopping);
+      await new ViewFollower<SkydnsFeed>(etcd, this, options).run(this.#host.stopping);
     } finally {
       etcd.close();
     }

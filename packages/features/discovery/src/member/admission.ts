@@ -8,7 +8,7 @@ import {
   parseKey,
 } from "@kvorum/catalog";
 import { permittedIntervals, someContains } from "@kvorum/feature-kit";
-import type { CatalogFollower } from "@kvorum/library/catalog";
+import type { ViewFollower } from "@kvorum/library/catalog";
 import type { ExtensionHost } from "@kvorum/server/extension";
 
 type Host = Pick<ExtensionHost, "replica" | "serveAdminCall" | "stopping" | "timers">;
@@ -20,7 +20,7 @@ const MAX_KEYS = 16;
 /** Whether the view omits one of `keys` for lack of memory. The member must have applied their writes. */
 export async function ignoresAny(
   host: Host,
-  follower: CatalogFollower,
+  follower: ViewFollower,
   keys: readonly string[],
 ): Promise<boolean> {
   const { view } = follower;
@@ -34,7 +34,7 @@ export async function ignoresAny(
   return isCurrent && view.isIncomplete && isMissing();
 }
 
-export function serveAdmission(host: Host, follower: CatalogFollower): void {
+export function serveAdmission(host: Host, follower: ViewFollower): void {
   const handle = async (request: unknown, user: string | null): Promise<AdmissionResponse> => {
     const { entries = [] } = request as Partial<AdmissionRequest>;
     if (entries.length > MAX_KEYS) throw new Error(`the request has more than ${MAX_KEYS} keys`);

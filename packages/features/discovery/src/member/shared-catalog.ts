@@ -1,12 +1,12 @@
 import { FeatureAssertionError } from "@kvorum/base";
 import { CatalogView, memoryLimits } from "@kvorum/catalog";
 import { localClient } from "@kvorum/feature-kit/local-client";
-import { CatalogFollower } from "@kvorum/library/catalog";
+import { ViewFollower } from "@kvorum/library/catalog";
 import { type ExtensionHost, processHeap, SharedKey } from "@kvorum/server/extension";
 import { serveAdmission } from "./admission.ts";
 import { type LayoutFlags, layoutOf } from "./flags.ts";
 
-const FOLLOWER = new SharedKey<{ follower: CatalogFollower; stopping: AbortSignal }>(
+const FOLLOWER = new SharedKey<{ follower: ViewFollower; stopping: AbortSignal }>(
   "catalog follower",
 );
 
@@ -18,7 +18,7 @@ const FOLLOWER = new SharedKey<{ follower: CatalogFollower; stopping: AbortSigna
  */
 export function sharedCatalog(
   host: Omit<ExtensionHost, "flags" | "isSet"> & Pick<ExtensionHost<LayoutFlags>, "flags">,
-): CatalogFollower {
+): ViewFollower {
   const [existing] = host.provided(FOLLOWER);
   if (existing !== undefined) {
     const { follower, stopping } = existing;
@@ -29,7 +29,7 @@ export function sharedCatalog(
     return follower;
   }
   const view = new CatalogView(layoutOf(host), memoryLimits(processHeap().limitBytes));
-  const follower = new CatalogFollower(localClient(host, "system"), view, {
+  const follower = new ViewFollower(localClient(host, "system"), view, {
     serializable: true,
     inOrder: true,
   });

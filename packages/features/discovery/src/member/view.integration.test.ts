@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { until } from "@kvorum/base/testing";
 import { CatalogView, DEFAULT_LAYOUT, parseDefinition } from "@kvorum/catalog";
-import { CatalogFollower, CatalogWriter } from "@kvorum/library/catalog";
+import { CatalogWriter, ViewFollower } from "@kvorum/library/catalog";
 import type { Extension } from "@kvorum/server/extension";
 import { startTestMember } from "@kvorum/testkit/features";
 import { catalog } from "./extension.ts";
@@ -12,7 +12,7 @@ import { sharedCatalog } from "./shared-catalog.ts";
 const web = { service: "web", id: "a" };
 
 async function startReader(t: TestContext, flags: readonly string[] = []) {
-  let follower!: CatalogFollower;
+  let follower!: ViewFollower;
   const reader: Extension<LayoutFlags> = {
     name: "reader",
     flags: layoutFlags,
@@ -82,7 +82,7 @@ test("an instance that exceeded the memory limit appears after another one is de
   const ids = () => view.local.instances("web").map(({ id }) => id);
   for (const id of ["a", "b"]) await etcd.put(`services/web/${id}`, "a:1");
   const stop = new AbortController();
-  const running = new CatalogFollower(etcd, view, { reloadIntervalMs: 5 }).run(stop.signal);
+  const running = new ViewFollower(etcd, view, { reloadIntervalMs: 5 }).run(stop.signal);
   await until(() => view.isLoaded);
   assert.deepEqual([ids(), view.isIncomplete], [["a"], true]);
   await etcd.delete("services/web/a");

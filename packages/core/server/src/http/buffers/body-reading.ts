@@ -7,8 +7,8 @@ import type { HttpExchange } from "../exchange.ts";
 import { BODY_STALL_MS, MAX_BODIES_BYTES, MAX_BODY_BYTES, SMALL_MESSAGE_BYTES } from "../limits.ts";
 import { plainError } from "../plain-response.ts";
 import type { BufferHolder } from "./buffer-budget.ts";
+import type { BufferedMessages } from "./buffered-messages.ts";
 import type { HttpBuffers } from "./http-buffers.ts";
-import type { IncompleteRequests } from "./incomplete-requests.ts";
 import { Upload } from "./upload.ts";
 
 /** Until a write is applied, it is in memory as a body, a request and a log entry. */
@@ -17,7 +17,7 @@ const WRITE_COPIES = 3;
 export class BodyReading {
   readonly #timers: Timers;
   readonly #buffers: HttpBuffers;
-  readonly #ceiling: IncompleteRequests;
+  readonly #ceiling: BufferedMessages;
 
   constructor(timers: Timers, buffers: HttpBuffers) {
     this.#buffers = buffers;

@@ -7,9 +7,9 @@
 import type { Timers } from "@kvorum/base";
 import { BUDGET_CHECK_MS, BUDGET_STALL_MS, SMALL_MESSAGE_BYTES } from "../limits.ts";
 import { type Admission, decideAdmission, type HttpMessage } from "./admission.ts";
-import type { IncompleteRequest } from "./incomplete-requests.ts";
+import type { BufferedMessage } from "./buffered-messages.ts";
 
-export interface BufferHolder extends IncompleteRequest {
+export interface BufferHolder extends BufferedMessage {
   /** The memory that is in use or reserved. */
   readonly budgetedBytes: number;
   /** Changes whenever the client sends or reads. Null while the member is not waiting for the client. */

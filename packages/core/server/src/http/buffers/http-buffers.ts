@@ -14,7 +14,7 @@ import {
   WAITING_UPLOADS_SHARE,
 } from "../limits.ts";
 import { BufferBudget, type EvictionReason } from "./buffer-budget.ts";
-import { IncompleteRequests } from "./incomplete-requests.ts";
+import { BufferedMessages } from "./buffered-messages.ts";
 
 const BUFFER_KINDS = ["request", "response"] as const;
 const EVICTION_REASONS = ["stalled", "ceiling"] as const;
@@ -37,7 +37,7 @@ export class HttpBuffers {
   readonly requests: BufferBudget;
   readonly responses: BufferBudget;
   /** The ceiling for uploads that wait for `requests`. */
-  readonly waitingUploads: IncompleteRequests;
+  readonly waitingUploads: BufferedMessages;
   /** The number of pages that one API has the memory to build concurrently. */
   readonly maxPages: number;
   /** The memory in which the gateway may join responses into single chunks. */
@@ -76,8 +76,8 @@ export class HttpBuffers {
   }
 
   /** Creates a ceiling of `defaultBytes`, or a lower one if the memory limit requires it. */
-  createCeiling(kind: BufferKind, defaultBytes: number): IncompleteRequests {
-    return new IncompleteRequests(Math.min(defaultBytes, this.#maxCeilingBytes), (address) =>
+  createCeiling(kind: BufferKind, defaultBytes: number): BufferedMessages {
+    return new BufferedMessages(Math.min(defaultBytes, this.#maxCeilingBytes), (address) =>
       this.#onEvicted?.(kind, "ceiling", address),
     );
   }

@@ -8,8 +8,8 @@ import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { BufferBudget } from "./buffer-budget.ts";
+import { BufferedMessages } from "./buffered-messages.ts";
 import type { HttpBuffers } from "./http-buffers.ts";
-import { IncompleteRequests } from "./incomplete-requests.ts";
 
 /** Ends the headers and a chunked body. Incomplete headers cannot contain it. */
 const BLANK_LINE = "\r\n\r\n";
@@ -24,14 +24,14 @@ interface Connection {
 }
 
 export class IncompleteHeaders {
-  readonly #incomplete: IncompleteRequests;
+  readonly #incomplete: BufferedMessages;
   readonly #budget: BufferBudget | undefined;
   readonly #connections = new WeakMap<Duplex, Connection>();
 
   constructor(maxBytes: number, buffers?: HttpBuffers) {
     this.#budget = buffers?.requests;
     this.#incomplete =
-      buffers?.createCeiling("request", maxBytes) ?? new IncompleteRequests(maxBytes);
+      buffers?.createCeiling("request", maxBytes) ?? new BufferedMessages(maxBytes);
   }
 
   /**

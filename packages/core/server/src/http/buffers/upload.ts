@@ -7,8 +7,8 @@ import type { TimerHandle, Timers } from "@kvorum/base";
 import type { HttpExchange } from "../exchange.ts";
 import { READ_AHEAD_BYTES, SMALL_MESSAGE_BYTES, UNSIZED_UPLOAD_BYTES } from "../limits.ts";
 import type { BufferHolder } from "./buffer-budget.ts";
+import type { BufferedMessages } from "./buffered-messages.ts";
 import type { HttpBuffers } from "./http-buffers.ts";
-import type { IncompleteRequests } from "./incomplete-requests.ts";
 
 export interface UploadOptions {
   readonly exchange: Pick<
@@ -17,7 +17,7 @@ export interface UploadOptions {
   >;
   readonly buffers: HttpBuffers;
   readonly timers: Timers;
-  readonly ceiling: IncompleteRequests;
+  readonly ceiling: BufferedMessages;
   readonly maxBytes: number;
   /** Stops reading the body, and stops its stall timer. */
   readonly pause: () => void;

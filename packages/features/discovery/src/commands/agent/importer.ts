@@ -19,7 +19,7 @@ import {
   SERVICES_PREFIX,
 } from "@kvorum/catalog";
 import { type Etcd, type LockHandle, Mutex, type Operation } from "@kvorum/library";
-import { CatalogFollower, unlessDenied } from "@kvorum/library/catalog";
+import { unlessDenied, ViewFollower } from "@kvorum/library/catalog";
 import { ClientError, systemClock } from "@kvorum/transport";
 import { Wakeup } from "../../wakeup.ts";
 import { findLayout } from "../catalog-session.ts";
@@ -108,7 +108,7 @@ class ImportTerm {
       ...view.layout.readPrefixes,
       ...(await this.#statePrefixes()),
     ];
-    const follower = new CatalogFollower(remote, view, { prefixes });
+    const follower = new ViewFollower(remote, view, { prefixes });
     await Promise.all([follower.run(this.#signal), this.#copy(follower)]);
   }
 
@@ -127,7 +127,7 @@ class ImportTerm {
     return prefixes;
   }
 
-  async #copy(follower: CatalogFollower): Promise<void> {
+  async #copy(follower: ViewFollower): Promise<void> {
     const { local, config, log } = this.#options;
     const signal = this.#signal;
     if (!(await follower.reaches(1, signal))) return;
@@ -169,7 +169,7 @@ class ImportTerm {
    * Renews the lease after a linearizable read from the remote cluster. That read succeeds only if
    * the remote cluster has a leader.
    */
-  async #renew(follower: CatalogFollower, lease: bigint): Promise<void> {
+  async #renew(follower: ViewFollower, lease: bigint): Promise<void> {
     const { local, remote } = this.#options;
     const signal = this.#signal;
     const range = { prefix: follower.view.layout.prefix };

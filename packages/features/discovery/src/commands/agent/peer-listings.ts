@@ -6,7 +6,7 @@
 
 import { CatalogView, followsPeersUntilMs, type InstanceName } from "@kvorum/catalog";
 import type { Etcd } from "@kvorum/library";
-import { CatalogFollower } from "@kvorum/library/catalog";
+import { ViewFollower } from "@kvorum/library/catalog";
 import { Wakeup } from "../../wakeup.ts";
 import { abortWith, type Log } from "./retry.ts";
 
@@ -77,7 +77,7 @@ export class PeerListings {
     abortWith(followed.stop, this.#signal);
     view.subscribe(this.#onChange);
     const prefixes = [`${view.layout.prefix}${service}/`];
-    new CatalogFollower(this.#etcd, view, { prefixes })
+    new ViewFollower(this.#etcd, view, { prefixes })
       .run(followed.stop.signal)
       .catch((error: Error) => {
         this.#log(

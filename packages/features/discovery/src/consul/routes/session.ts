@@ -5,7 +5,7 @@ import { INDEX_FLOOR_KEY, isAgentRecord } from "@kvorum/catalog";
 import { linearize, Problem, parseJsonBody } from "@kvorum/feature-kit";
 import { localClient } from "@kvorum/feature-kit/local-client";
 import type { Etcd } from "@kvorum/library";
-import { CatalogFollower } from "@kvorum/library/catalog";
+import { ViewFollower } from "@kvorum/library/catalog";
 import type { ExtensionHost } from "@kvorum/server/extension";
 import { kv, lease as leases } from "@kvorum/transport";
 import { catchUp } from "../../member/api/visible-catalog.ts";
@@ -38,7 +38,7 @@ export class SessionRoutes {
   readonly #reader: CatalogReader;
   readonly #blocking: BlockingQueries;
   readonly #etcd: Etcd;
-  readonly #follower: CatalogFollower<SessionTable>;
+  readonly #follower: ViewFollower<SessionTable>;
   readonly #reaper: SessionReaper;
 
   /** Starts the background tasks, so call it from the extension's `start`. */
@@ -51,7 +51,7 @@ export class SessionRoutes {
       serializable: true,
       inOrder: true,
     };
-    this.#follower = new CatalogFollower<SessionTable>(this.#etcd, this.table, options);
+    this.#follower = new ViewFollower<SessionTable>(this.#etcd, this.table, options);
     this.#reaper = new SessionReaper(host, this.table, reader.follower);
     host.run("follow the sessions", () => this.#follower.run(host.stopping));
     host.run("release the locks of invalid sessions", () => this.#reaper.run());

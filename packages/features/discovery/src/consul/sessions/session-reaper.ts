@@ -5,7 +5,7 @@
  */
 
 import { type Caller, Calls, intersect, isProblem, keyAfter, ofPrefix } from "@kvorum/feature-kit";
-import type { CatalogFollower } from "@kvorum/library/catalog";
+import type { ViewFollower } from "@kvorum/library/catalog";
 import type { Init, etcdserverpb as pb } from "@kvorum/proto";
 import type { ExtensionHost } from "@kvorum/server/extension";
 import { kv, lease as leases, pause } from "@kvorum/transport";
@@ -30,7 +30,7 @@ const BATCH_SIZE = 32;
 export class SessionReaper {
   readonly #host: ExtensionHost;
   readonly #table: SessionTable;
-  readonly #catalog: CatalogFollower;
+  readonly #catalog: ViewFollower;
   readonly #calls: Calls;
   /** The IDs of the sessions to destroy or to clean up after. */
   readonly #due = new Set<string>();
@@ -41,7 +41,7 @@ export class SessionReaper {
   #needsScan = false;
   #wake = (): void => {};
 
-  constructor(host: ExtensionHost, table: SessionTable, catalog: CatalogFollower) {
+  constructor(host: ExtensionHost, table: SessionTable, catalog: ViewFollower) {
     this.#host = host;
     this.#table = table;
     this.#catalog = catalog;

@@ -6,7 +6,7 @@ import { type StoredSession, storedSession } from "./session.ts";
 
 export const byId = (a: StoredSession, b: StoredSession): number => (a.id < b.id ? -1 : 1);
 
-/** The sessions of the cluster, in memory. A `CatalogFollower` calls the loading methods. */
+/** The sessions of the cluster, in memory. A `ViewFollower` calls the loading methods. */
 export class SessionTable {
   readonly needsReload = false;
   /** The revision of the last change to a session or to the index floor. It is 0 until the table is loaded. */

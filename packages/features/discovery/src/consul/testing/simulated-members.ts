@@ -7,7 +7,7 @@ import { type SeededRandom, utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { CATALOG_ROOT, CatalogView, DEFAULT_LAYOUT } from "@kvorum/catalog";
 import { CompactedError, type Etcd } from "@kvorum/library";
-import { CatalogFollower } from "@kvorum/library/catalog";
+import { ViewFollower } from "@kvorum/library/catalog";
 import type { ExtensionHost } from "@kvorum/server/extension";
 import { pause } from "@kvorum/transport";
 import { Wakeup } from "../../wakeup.ts";
@@ -133,7 +133,7 @@ export class SimulatedMember {
     this.position = position;
     this.#host = this.#createHost();
     const etcd = this.#createClient();
-    const follower = new CatalogFollower(etcd, new CatalogView(DEFAULT_LAYOUT), { inOrder: true });
+    const follower = new ViewFollower(etcd, new CatalogView(DEFAULT_LAYOUT), { inOrder: true });
     const floor = new IndexFloor(this.#host, etcd);
     const blocking = new BlockingQueries(log.time, floor);
     this.#routes = catalogRoutes(new CatalogReader(this.#host, follower, blocking, floor));

@@ -1,10 +1,10 @@
 import type { ApiFeature } from "@kvorum/feature-kit";
-import type { CatalogFollower } from "@kvorum/library/catalog";
+import type { ViewFollower } from "@kvorum/library/catalog";
 import { readRoutes } from "./read-routes.ts";
 import { problems, schemas } from "./schemas.ts";
 import { writeRoutes } from "./write-routes.ts";
 
-export function catalogFeature(follower: CatalogFollower): ApiFeature {
+export function catalogFeature(follower: ViewFollower): ApiFeature {
   return {
     name: "catalog",
     routes: [...readRoutes(follower), ...writeRoutes(follower)],

@@ -17,7 +17,7 @@ import {
   route,
   schema,
 } from "@kvorum/feature-kit";
-import type { CatalogFollower } from "@kvorum/library/catalog";
+import type { ViewFollower } from "@kvorum/library/catalog";
 import { text, textOf } from "./parameters.ts";
 import { textMap } from "./schemas.ts";
 import { VisibleCatalog } from "./visible-catalog.ts";
@@ -53,7 +53,7 @@ function withField(fields: object, name: string, json: string): string {
   return `${JSON.stringify(fields).slice(0, -1)},"${name}":${json}}`;
 }
 
-export function readRoutes(follower: CatalogFollower): Route[] {
+export function readRoutes(follower: ViewFollower): Route[] {
   const listServices = route({
     id: "listServices",
     method: "GET",

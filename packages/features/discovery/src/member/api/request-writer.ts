@@ -4,7 +4,7 @@ import { definitionKey } from "@kvorum/catalog";
 import type { Calls } from "@kvorum/feature-kit";
 import { clientOfCaller } from "@kvorum/feature-kit/local-client";
 import type { Etcd } from "@kvorum/library";
-import { type CatalogFollower, CatalogWriter } from "@kvorum/library/catalog";
+import { CatalogWriter, type ViewFollower } from "@kvorum/library/catalog";
 import { ignoresAny } from "../admission.ts";
 
 export class RequestWriter {
@@ -13,7 +13,7 @@ export class RequestWriter {
   readonly writer: CatalogWriter;
   #system: Etcd | null = null;
 
-  constructor(calls: Calls, follower: CatalogFollower) {
+  constructor(calls: Calls, follower: ViewFollower) {
     const { view } = follower;
     const system = () => (this.#system ??= clientOfCaller(calls.withIdentity("system")));
     this.etcd = clientOfCaller(calls);

@@ -26,7 +26,7 @@ import {
   permittedIntervals,
   someContains,
 } from "@kvorum/feature-kit";
-import type { CatalogFollower } from "@kvorum/library/catalog";
+import type { ViewFollower } from "@kvorum/library/catalog";
 import { problems } from "./schemas.ts";
 
 /** How long a request waits for the view to load or to catch up. */
@@ -38,7 +38,7 @@ const CATCH_UP_TIMEOUT_MS = 5000;
  * @throws Problem
  */
 export async function catchUp(
-  follower: Pick<CatalogFollower, "reaches" | "revision">,
+  follower: Pick<ViewFollower, "reaches" | "revision">,
   calls: Calls,
   consistency: Consistency,
 ): Promise<void> {
@@ -76,7 +76,7 @@ export class VisibleCatalog {
   }
 
   /** @throws Problem */
-  static async open(follower: CatalogFollower, calls: Calls, consistency: Consistency) {
+  static async open(follower: ViewFollower, calls: Calls, consistency: Consistency) {
     const access = await accessOf(calls);
     await catchUp(follower, calls, consistency);
     if (access === null || access.isRoot) return VisibleCatalog.complete(follower.view);

@@ -14,7 +14,7 @@ import {
   retainedNodeKey,
 } from "@kvorum/catalog";
 import { Etcd } from "@kvorum/library";
-import { CatalogFollower } from "@kvorum/library/catalog";
+import { ViewFollower } from "@kvorum/library/catalog";
 import { kvorumServer, MemberProcess, until } from "@kvorum/testkit";
 import { referencedTimers, systemClock } from "@kvorum/transport";
 import { announceLeave } from "../../commands/agent/leave.ts";
@@ -37,7 +37,7 @@ async function setUp(t: TestContext) {
   const startKeeper = (): void => {
     const ports = { clock: systemClock, timers: referencedTimers, canWrite: () => true };
     const keeper = new FailedHostKeeper(view, etcd, { ...ports, warn: assert.fail, evicting() {} });
-    tasks.push(keeper.run(stop.signal), new CatalogFollower(etcd, view).run(stop.signal));
+    tasks.push(keeper.run(stop.signal), new ViewFollower(etcd, view).run(stop.signal));
   };
   const putCopies = (node: string, failedAtMs: number) => {
     const definition = parseDefinition({ address: "10.0.0.7:80", node }, true);

@@ -2,10 +2,10 @@
 
 import { DivergenceMark } from "@kvorum/storage";
 import type { AlarmProposals } from "../cluster/alarm-proposals.ts";
-import { CompactionHashCheck } from "../history/compaction-hash-check.ts";
-import { HistoryMonitor, STARTUP_WAIT_MS } from "../history/history-monitor.ts";
-import { PacedHashes } from "../history/paced-hashes.ts";
-import { StoreKeeper } from "../history/store-keeper.ts";
+import { CompactionHashCheck } from "../divergence/compaction-hash-check.ts";
+import { HistoryMonitor, STARTUP_WAIT_MS } from "../divergence/history-monitor.ts";
+import { PacedHashes } from "../divergence/paced-hashes.ts";
+import { StoreKeeper } from "../divergence/store-keeper.ts";
 import type { MemberContext } from "./context.ts";
 import type { LogParts } from "./log.ts";
 import type { PeerParts } from "./peers.ts";

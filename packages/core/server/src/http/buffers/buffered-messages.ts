@@ -1,22 +1,22 @@
 /**
- * Enforces a shared limit on the memory held for incomplete requests. If the limit is exceeded,
- * requests are evicted from the client that uses the most memory, so that no client can starve the
+ * Enforces a shared limit on the memory held for incomplete requests or unsent responses. If the limit is
+ * exceeded, messages are evicted from the client that uses the most memory, so that no client can starve the
  * others.
  */
 
-export interface IncompleteRequest {
-  /** Identifies the client that sent the request. */
+export interface BufferedMessage {
+  /** Identifies the client. */
   readonly remoteAddress: string;
-  /** Rejects the request when it is evicted. */
+  /** Rejects the request, or aborts the response, when it is evicted. */
   readonly evict: () => void;
 }
 
-type Shares = Map<IncompleteRequest, number>;
+type Shares = Map<BufferedMessage, number>;
 
-export class IncompleteRequests {
+export class BufferedMessages {
   readonly maxBytes: number;
   readonly #onEvicted: ((address: string) => void) | undefined;
-  /** The bytes that each request holds, grouped by client. */
+  /** The bytes that each message holds, grouped by client. */
   readonly #clients = new Map<string, Shares>();
   #heldBytes = 0;
 
@@ -33,7 +33,7 @@ export class IncompleteRequests {
    * Records how many bytes a request currently holds. The call may synchronously evict this request
    * or others.
    */
-  book(request: IncompleteRequest, bytes: number): void {
+  book(request: BufferedMessage, bytes: number): void {
     this.#set(request, bytes);
     while (this.#heldBytes > this.maxBytes) {
       const shares = this.#greediest();
@@ -44,7 +44,7 @@ export class IncompleteRequests {
     }
   }
 
-  #set(request: IncompleteRequest, bytes: number): void {
+  #set(request: BufferedMessage, bytes: number): void {
     const { remoteAddress } = request;
     const known = this.#clients.get(remoteAddress);
     if (known === undefined && bytes === 0) return;
@@ -70,6 +70,6 @@ export class IncompleteRequests {
   }
 }
 
-function largestOf(shares: Shares): IncompleteRequest {
+function largestOf(shares: Shares): BufferedMessage {
   return [...shares].reduce((largest, one) => (one[1] > largest[1] ? one : largest))[0];
 }

@@ -41,8 +41,8 @@ interface Feed {
   requestedRevision: number;
 }
 
-/** Keeps a `CatalogView` up to date with one watch per prefix. During an outage the view keeps its state. */
-export class CatalogFollower<
+/** Keeps a view, such as a `CatalogView`, up to date with one watch per prefix. During an outage the view keeps its state. */
+export class ViewFollower<
   View extends LoadableView & { readonly layout?: CatalogLayout } = CatalogView,
 > {
   readonly view: View;
