@@ -10,7 +10,7 @@ Module._resolveFilename = (name, ...rest) =>
   resolveFilename(
     name
       .replace(/lmdb-darwin-(\w+)\/node\.(\w+)\.node/, "lmdb-linux-$1/node.$2.glibc.node")
-      .replace(/(crc32|bcrypt)-darwin-(x64|arm64)/, "$1-linux-$2-gnu"),
+      .replace(/bcrypt-darwin-(x64|arm64)/, "bcrypt-linux-$1-gnu"),
     ...rest,
   );
 

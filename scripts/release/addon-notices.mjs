@@ -16,9 +16,9 @@ const FILES = [
 ];
 
 /** No npm package has the sources of these libraries. */
-const RUST_LIBRARIES = `Libraries in @node-rs/bcrypt and @node-rs/crc32
+const RUST_LIBRARIES = `Libraries in @node-rs/bcrypt
 
-The Rust standard library and the crates base64, blowfish, crc32c, rand and zeroize are used under the
+The Rust standard library and the crates base64, blowfish, rand and zeroize are used under the
 Apache License 2.0, whose text is in Kvorum's LICENSE file. The notice of the crate bcrypt is in the
 package @node-rs/bcrypt. The following libraries are used under the MIT license:
 
@@ -29,7 +29,7 @@ mimalloc's Rust bindings: Copyright 2019 Octavian Oncescu`;
 const read = (path) => readFileSync(installed(path), "utf8");
 
 export function addonNotices() {
-  const mit = read("@node-rs/crc32/LICENSE");
+  const mit = read("@node-rs/bcrypt/LICENSE");
   return [
     ...FILES.map(([title, ...paths]) => [title, ...paths.map(read)].join("\n\n")),
     `${RUST_LIBRARIES}\n\n${mit.slice(mit.indexOf("Permission is hereby granted"))}`,

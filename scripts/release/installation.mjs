@@ -31,7 +31,6 @@ const ADDONS = [
   "@koromix/koffi-linux-ARCH",
   "@lmdb/lmdb-linux-ARCH",
   "@node-rs/bcrypt-linux-ARCH-gnu",
-  "@node-rs/crc32-linux-ARCH-gnu",
 ];
 
 const readJson = (path) => JSON.parse(readFileSync(path, "utf8"));

@@ -87,7 +87,7 @@ test("released leases leak no listeners or signals on their client", async (t) =
   const before = getEventListeners(client.closing, "abort").length;
   const lease = await store.lease(9);
   await lease.release();
-  // Node.js 20 retains each derived signal for the lifetime of its source signal.
+  // Node.js retains each derived signal for the lifetime of its source signal.
   assert.equal(any.mock.callCount(), 0);
   assert.equal(getEventListeners(client.closing, "abort").length, before);
 });

@@ -143,7 +143,6 @@ function runWithBrokenAddon(t: TestContext, addon: string, [command, ...args]: r
 
 for (const [addon, ...words] of [
   ["lmdb", "etcd", "--version"],
-  ["crc32", "etcd", "--version"],
   ["fs-native-extensions", "etcd", "--version"],
   [".node", "etcdutl", "snapshot", "status", "backup.db"],
   [".node", "etcdctl", "snapshot", "status", "backup.db"],
@@ -170,11 +169,11 @@ test("the test server loads neither lmdb nor the file lock addon", () => {
   const program = `require("kvorum/testing").startEtcd().then(async (server) => {
     await server.client().put("key", "x".repeat(1000));
     await server.stop();
-    console.log(Object.keys(require.cache).filter((path) => path.endsWith(".node")).join());
+    console.log(Object.keys(require.cache).filter((path) => path.endsWith(".node")).join(), "stopped");
   })`;
   const options = { cwd: repositoryRoot, encoding: "utf8" } as const;
   const { stdout, stderr } = spawnSync(process.execPath, ["-e", program], options);
-  assert.match(stdout, /crc32/, stderr);
+  assert.match(stdout, /stopped/, stderr);
   assert.doesNotMatch(stdout, /lmdb|fs-native-extensions/);
 });
 

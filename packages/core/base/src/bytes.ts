@@ -6,11 +6,12 @@
  * The `Buffer` global is used internally for speed and appears in no signature.
  */
 
-import { latin1Slice, utf8Slice } from "./node-internals.ts";
+import { latin1Slice } from "./node-internals.ts";
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
 const textDecoder = new TextDecoder("utf-8");
+const bomKeepingDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const textEncoder = new TextEncoder();
 
 /** Up to this length, a loop is faster than a native call. The loop takes 5 ms per megabyte. */
@@ -44,7 +45,7 @@ export function bytesToUtf8(bytes: Uint8Array): string {
 
 /** Like `bytesToUtf8`, but keeps a leading byte order mark, as `Buffer.toString` does. */
 export function bytesToUtf8WithBom(bytes: Uint8Array, start = 0): string {
-  return utf8Slice.call(bytes, Math.min(start, bytes.length), bytes.length);
+  return bomKeepingDecoder.decode(start === 0 ? bytes : bytes.subarray(start));
 }
 
 export function utf8ToBytes(text: string): Uint8Array {

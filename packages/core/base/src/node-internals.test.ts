@@ -24,7 +24,6 @@ import {
   stopReading,
   takenBytes,
   transportDescriptorOf,
-  utf8Slice,
   writeUnqueued,
 } from "./node-internals.ts";
 
@@ -40,12 +39,11 @@ async function connection(t: TestContext, server: Server = createServer()) {
   return { client, socket };
 }
 
-test("latin1Slice and utf8Slice work on a plain Uint8Array", () => {
+test("latin1Slice works on a plain Uint8Array", () => {
   const bytes = new Uint8Array(6).subarray(1);
   bytes.set([0x61, 0xff, 0, 0x62], 1);
   assert.deepEqual([...bytes], [0, 97, 255, 0, 98]);
   assert.equal(latin1Slice.call(bytes, 1, 4), "a\xff\0");
-  assert.equal(utf8Slice.call(bytes, 1, 4), "a\ufffd\0");
 });
 
 test("readIntoBuffer() delivers every read in the buffer and emits no data event", async (t) => {

@@ -37,11 +37,6 @@ export const { latin1Slice } = Buffer.prototype as unknown as {
   latin1Slice(this: Uint8Array, start: number, end: number): string;
 };
 
-/** Like `latin1Slice`, for UTF-8. */
-export const { utf8Slice } = Buffer.prototype as unknown as {
-  utf8Slice(this: Uint8Array, start: number, end: number): string;
-};
-
 /**
  * Makes a socket read into `buffer` and call `onRead` instead of emitting `data`, which saves 2 us.
  * The public `onread` option does the same, but only for outgoing connections. Returns false if the

@@ -31,7 +31,14 @@ async function encrypterFor(recipients: readonly string[]) {
 
 /** @throws BackupError */
 export async function checkRecipients(recipients: readonly string[]): Promise<void> {
-  if (recipients.length > 0) await encrypterFor(recipients);
+  if (recipients.length === 0) return;
+  const encrypter = await encrypterFor(recipients);
+  try {
+    // Only encryption checks the combination, such as post-quantum and classic keys.
+    await encrypter.encrypt("");
+  } catch (error) {
+    throw new BackupError(`cannot encrypt for these age recipients: ${messageOf(error)}`);
+  }
 }
 
 /** Encrypts `chunks` for the recipients. If there are no recipients, yields the data unchanged. */
