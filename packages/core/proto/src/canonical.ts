@@ -21,8 +21,6 @@
 import { DecodeError, type FieldDescriptor, type MessageDescriptor, Reader } from "./wire.ts";
 
 const MAX_TAG = 0xffff_ffff;
-/** Kvorum 0.3 and earlier cannot apply a put whose lengths are padded to more bytes than this. */
-const MAX_LENGTH_BYTES = 4;
 const VARINT = 0;
 const LENGTH_DELIMITED = 2;
 
@@ -73,9 +71,7 @@ function scanFields(reader: Reader, end: number, scan: Scan): Scan {
       const nested = reader.nested(scanFields, { rules: rulesOf(rule.message), isCanonical: true });
       scan.isCanonical &&= nested.isCanonical;
     } else if ((tag & 7) === LENGTH_DELIMITED) {
-      const lengthStart = reader.position;
       const valueEnd = reader.packedEnd();
-      if (reader.position - lengthStart > MAX_LENGTH_BYTES) scan.isCanonical = false;
       if (valueEnd === reader.position && !rule.mayBeEmpty) scan.isCanonical = false;
       reader.position = valueEnd;
     } else reader.skip(tag);

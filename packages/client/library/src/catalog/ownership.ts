@@ -14,7 +14,7 @@ interface Stored {
   readonly savedDrain: SavedDrain | null;
 }
 
-/** The lease counts too, because releases up to 0.13.0 drop the owner when they edit a definition. */
+/** The lease counts too, because a definition that was edited up to 0.13.0 is stored without its owner. */
 export function isTakenOver({ definition, lease }: Stored, holder: Holder | undefined): boolean {
   if (holder === undefined || definition === null) return false;
   return definition.owner !== holder.owner && (lease === null || lease !== holder.lease);

@@ -71,8 +71,6 @@ export class PeerReleaseFile {
       id: memberIdText(id),
       server,
       isKvorum,
-      // 0.13.0 reads this field after a rollback.
-      appliesV2: isKvorum,
     }));
     try {
       fileSystem.remove(temporary);

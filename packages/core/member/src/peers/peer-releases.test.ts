@@ -101,16 +101,6 @@ test("the file format of release 0.4.0 is read", () => {
   assert.deepEqual(summary(start()), [true, true, 2n]);
 });
 
-test("the file has the field that 0.13.0 needs after a rollback", () => {
-  const { start, peer, fileSystem } = setUp();
-  peer.release = KVORUM;
-  start().connected(2n);
-  const file = fileSystem.open("/data/member/kvorum.peers", "read");
-  assert.deepEqual(JSON.parse(Buffer.from(file.read(0, file.sizeBytes())).toString()), [
-    { id: "2", ...KVORUM, appliesV2: true },
-  ]);
-});
-
 test("only a Kvorum peer that was identified since startup claims lock keys", () => {
   const { start, peer } = setUp();
   const releases = start();

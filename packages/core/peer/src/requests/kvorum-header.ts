@@ -4,7 +4,7 @@
  * header is used because the response body must match etcd's byte for byte.
  */
 export const KVORUM_HEADER = "X-Kvorum";
-/** 0.13.0 treats a peer that sends less than 3 as one that lacks features. */
+/** Peers check only that the header is present. */
 export const KVORUM_HEADER_VALUE = "3";
 
 /** Carries `PeerReceiver.restoreId`, if it is known. */

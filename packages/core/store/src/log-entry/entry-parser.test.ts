@@ -4,7 +4,6 @@ import { latin1ToBytes, SeededRandom } from "@kvorum/base";
 import { DecodeError, etcdserverpb } from "@kvorum/proto";
 import { decodeV2Request } from "../apply/v2-request.ts";
 import { PutFields } from "../mvcc/mvcc-store.ts";
-import { canonicalRequest } from "./canonical-request.ts";
 import { EntryParser, parsePut } from "./entry-parser.ts";
 import { AuthField, RequestField } from "./request-fields.ts";
 
@@ -237,9 +236,4 @@ test("decodeV2Request() classifies v2 API requests as keyspace commands", () => 
     v2(7, "PUT", "/0/version", "3.4.0", "4001"),
   ];
   for (const data of cases) assert.equal(decodeV2Request(data).command.kind, "keyspace");
-});
-
-test("a put with a padded length is re-encoded, because earlier releases cannot parse it", () => {
-  const padded = Uint8Array.of(0x0a, 0x81, 0x80, 0x80, 0x80, 0x00, 0x61);
-  assert.deepEqual(canonicalRequest(RequestField.PUT, padded), Uint8Array.of(0x0a, 0x01, 0x61));
 });

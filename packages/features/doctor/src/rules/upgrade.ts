@@ -1,142 +1,87 @@
-/** The check of `kvorum doctor --upgrade`: which upgrade steps of the changelog apply to a member of 0.13.0. */
+/** The check of `kvorum doctor --upgrade`: which upgrade steps of the changelog apply to a member of 0.14.0. */
 
-import type { Evidence, OlderMember, UpgradeEvidence } from "../evidence/evidence.ts";
+import type { OlderMember, UpgradeEvidence } from "../evidence/evidence.ts";
 import type { Finding, Rule } from "./rule.ts";
 import { names } from "./text.ts";
 
 interface Step extends Pick<Finding, "severity" | "summary" | "cause" | "advice"> {
   /** Returns what shows that the step applies to this member, or a falsy value. */
-  readonly seen: (
-    member: OlderMember,
-    upgrade: UpgradeEvidence,
-    evidence: Evidence,
-  ) => string | false;
+  readonly seen: (member: OlderMember) => string | false;
   /** A heading under "Action required" in the changelog. */
   readonly heading: string;
 }
 
 /** Lists the member's flags that match. */
 function flags(member: OlderMember, pattern: RegExp): string {
-  const matching = (member.flags ?? []).filter(({ name }) => pattern.test(name));
-  return matching.map(({ name }) => `--${name}`).join(", ");
+  const matching = (member.flags ?? []).filter((name) => pattern.test(name));
+  return matching.map((name) => `--${name}`).join(", ");
 }
-
-const hasTls = ({ flags }: OlderMember, urlFlags: RegExp): boolean =>
-  flags?.some(({ name, hasTlsUrl }) => hasTlsUrl && urlFlags.test(name)) === true;
-
-const feature = (name: string) => (member: OlderMember) =>
-  member.features.includes(name) && `The ${name} feature`;
 
 const STEPS: readonly Step[] = [
   {
-    seen: (member, _upgrade, { memberList }) =>
-      memberList?.length !== 1 && flags(member, /^force-new-cluster$/),
-    severity: "critical",
-    summary: "A member still has --force-new-cluster",
-    cause:
-      "At each startup, the flag removes the other members. The new release exits at the second one.",
-    advice: "Remove the flag before the member restarts.",
-    heading: "Before every upgrade",
-  },
-  {
     seen: (member) => flags(member, /^config-file$/),
     severity: "warning",
-    summary: "A configuration file may have ignored settings",
+    summary: "Settings next to --config-file may start to apply",
     cause:
-      "Doctor cannot read the file. The new release does not start if it would ignore a protection or one of Kvorum's own settings.",
-    advice: "Search the member's log for warnings about ignored settings, and correct them.",
-    heading: "Before every upgrade",
+      "The new release applies Kvorum's own variables, such as ETCD_NICE, next to the file. It does not start if one is invalid, or if the file is empty.",
+    advice: "Check the member's variables, and that the file has a setting or a comment.",
+    heading: "If you use .--config-file",
   },
   {
-    seen: (member) => flags(member, /^config-file$/) && flags(member, /^(?!config-file$)/),
+    seen: (member) => member.usesJwt && flags(member, /^auth-token-ttl$/),
     severity: "warning",
-    summary: "Flags besides --config-file are ignored",
+    summary: "--auth-token-ttl will apply to JWTs",
     cause:
-      "The new release applies Kvorum's own flags. It does not start if the file has another value, or if it would ignore a protection.",
-    advice: "Move these flags into the file, or remove them.",
-    heading: "Before every upgrade",
+      "The flag had no effect on JWTs. It now sets their lifetime, unless --auth-token has ttl=.",
+    advice: "Remove the flag, or check that its lifetime suits your clients.",
+    heading: "If you use .--config-file",
   },
   {
-    seen: (member) =>
-      [
-        hasTls(member, /^listen-(client|client-http|metrics|consul)-urls$/) ||
-          flags(member, /^client-(cert-auth|crl-file|cert-allowed-hostname)$/),
-        hasTls(member, /^listen-peer-urls$/) ||
-          flags(member, /^peer-(client-cert-auth|crl-file|cert-allowed-(cn|hostname))$/),
-      ]
-        .filter((found) => found !== true && found !== "")
-        .join(", "),
+    seen: (member) => member.hasV2Auth && "v2 authentication",
     severity: "warning",
-    summary: "A port may check certificates without using TLS",
+    summary: "A v2 guest's recursive requests will need a wider pattern",
+    cause: "The new release denies a recursive request unless the role's pattern ends in *.",
+    advice: "If guests read or delete whole directories, grant them the directory followed by *.",
+    heading: "If you delete ranges",
+  },
+  {
+    seen: (member) => member.hasAuditLog && "The audit log",
+    severity: "warning",
+    summary: "/health will follow the audit log",
     cause:
-      "The command line has no https URL for that port. If no variable sets one, the new release does not start.",
-    advice: "Listen on an https URL, or remove these flags.",
-    heading: "Before every upgrade",
-  },
-  {
-    seen: (member) => flags(member, /-crl-file$/),
-    severity: "warning",
-    summary: "A member uses a revocation list",
-    cause: "The new release does not start if the entries of any list in the file are unreadable.",
-    advice: "Run the new release's kvorum cert check on the member's host.",
-    heading: "If you use a CRL",
-  },
-  {
-    seen: (member, _upgrade, { memberList }) => memberList?.length === 1 && flags(member, /^join$/),
-    severity: "warning",
-    summary: "A cluster of one has --join",
-    cause:
-      "The new release exits if the member never had a peer, and one of those URLs belongs to another cluster.",
-    advice: "Remove the URLs of other clusters from --join.",
-    heading: "If you use .--join",
-  },
-  {
-    seen: (_member, { isAuthEnabled }) => isAuthEnabled === true && "Authentication",
-    severity: "warning",
-    summary: "Revocations and new passwords will stop open watches",
-    cause: "The new release checks a watch's permission and password again after every change.",
-    advice: "Check that each watcher still has its permission.",
-    heading: "If you use authentication",
-  },
-  {
-    seen: (member) => flags(member, /^audit-mode$/) === "" && feature("audit")(member),
-    severity: "warning",
-    summary: "The audit log will default to strict mode",
-    cause: "The new release rejects requests while it cannot write the log, unless a mode is set.",
-    advice: "To keep serving in that case, set --audit-mode=drop.",
-    heading: "If you monitor the cluster",
-  },
-  {
-    seen: (member) => feature("backup")(member) || (member.hasV2Data && "v2 data"),
-    severity: "warning",
-    summary: "Restores have changed",
-    cause:
-      "Snapshots now contain v2 data, and a restore by time fails if the members' clocks disagree.",
-    advice: "Check your restore procedure and scripts against the new release.",
-    heading: "If you restore",
-  },
-  {
-    seen: feature("catalog"),
-    severity: "warning",
-    summary: "Some registrations will be rejected",
-    cause:
-      "The new release rejects wildcard addresses, foreign fields in heartbeats, and credentials that a role cannot store privately.",
+      "In the new release, /health fails while the log rejects requests, and a full disk removes rotated files.",
     advice:
-      "Run the old release's kvorum service list, and resolve its warnings. Upgrade members before agents.",
-    heading: "If you use service discovery",
+      "Use /livez for liveness probes. To keep every rotated file, set --audit-log-rotation-config-json.",
+    heading: "If you use the audit log",
+  },
+  {
+    seen: (member) => member.mixesRecipients && "--backup-age-recipient",
+    severity: "critical",
+    summary: "Backups have both post-quantum and classic recipients",
+    cause: "The new release writes no backup for such a mix, which voids the protection.",
+    advice: "Replace the classic recipients with keys from age-keygen -pq.",
+    heading: "If you encrypt backups",
+  },
+  {
+    seen: (member) => member.hasSchemas && "Schemas",
+    severity: "warning",
+    summary: "Schemas will be enforced as the standard says",
+    cause: "The new release rejects some values and schemas that the old one accepted.",
+    advice: "Run the new release's kvorum schema check, and correct what it lists.",
+    heading: "If you use schemas",
   },
 ];
 
 export function upgradeRule(upgrade: UpgradeEvidence): Rule {
   return {
     id: "upgrade",
-    title: "Upgrade from 0.13.0",
+    title: "Upgrade from 0.14.0",
     run(evidence, report) {
       const members = evidence.members.flatMap((member) => {
         const older = upgrade.members.find(({ endpoint }) => endpoint === member.endpoint);
         if (older === undefined) {
           report.skip(
-            `${member.name}: ${member.after === null ? "no response" : "not known to run 0.13.0"}`,
+            `${member.name}: ${member.after === null ? "no response" : "not known to run 0.14.0"}`,
           );
           return [];
         }
@@ -147,7 +92,7 @@ export function upgradeRule(upgrade: UpgradeEvidence): Rule {
       report.examined();
       report.skip("configuration files, variables and clients are not visible");
       for (const { seen, heading, ...finding } of STEPS) {
-        const groups = Map.groupBy(members, (member) => seen(member, upgrade, evidence) || null);
+        const groups = Map.groupBy(members, (member) => seen(member) || null);
         groups.delete(null);
         if (groups.size === 0) continue;
         report.find({

@@ -1,36 +1,42 @@
 /** Collects the additional evidence for `kvorum doctor --upgrade`. */
 
-import type { UpgradeEvidence } from "../../evidence/evidence.ts";
-import { isAuthEnabled } from "./auth-status.ts";
+import type { OlderMember, UpgradeEvidence } from "../../evidence/evidence.ts";
 import type { MemberProbe } from "./member-probe.ts";
 
-export async function collectUpgrade(
-  probes: readonly MemberProbe[],
-  serving: MemberProbe | undefined,
-): Promise<UpgradeEvidence> {
-  // Every member of this release reports this metric.
+export async function collectUpgrade(probes: readonly MemberProbe[]): Promise<UpgradeEvidence> {
+  // 0.14.0 added the first metric, and the next release added the second.
   const older = probes.filter(
-    ({ isKvorum, metricsPage }) => isKvorum && !/^kvorum_diverged_store /m.test(metricsPage!),
+    ({ metricsPage }) =>
+      /^kvorum_diverged_store /m.test(metricsPage ?? "") &&
+      !/^kvorum_release\{/m.test(metricsPage!),
   );
+  return { members: await Promise.all(older.map(describe)) };
+}
+
+/** Flag values can be secret, so the evidence has only conclusions from them. */
+async function describe(probe: MemberProbe): Promise<OlderMember> {
+  const { endpoint, metricsPage, commandLine } = probe;
+  const flags = flagsOf(commandLine ?? []);
+  const valuesOf = (wanted: string): string[] =>
+    flags.filter(({ name }) => name === wanted).map(({ value }) => value);
+  const recipients = valuesOf("backup-age-recipient").flatMap((value) => value.split(","));
   return {
-    isAuthEnabled: (await serving?.attempt(isAuthEnabled)) ?? null,
-    members: older.map(({ endpoint, metricsPage, commandLine }) => ({
-      endpoint,
-      flags: commandLine && flagsOf(commandLine),
-      features: ["audit", "backup", "catalog"].filter((name) =>
-        metricsPage!.includes(`\nkvorum_${name}_`),
-      ),
-      hasV2Data: /^kvorum_v2_store_size_bytes [1-9]/m.test(metricsPage!),
-    })),
+    endpoint,
+    flags: commandLine && flags.map(({ name }) => name),
+    usesJwt: valuesOf("auth-token").some((value) => /^jwt\b(?!.*,ttl=)/.test(value)),
+    mixesRecipients: new Set(recipients.map((key) => /^age1(tag)?pq1/.test(key))).size > 1,
+    hasAuditLog: /^kvorum_audit_/m.test(metricsPage!),
+    hasSchemas: /^kvorum_schemas [1-9]/m.test(metricsPage!),
+    hasV2Auth: await probe.hasV2Auth(),
   };
 }
 
-/** Returns the flags that are set. Values can be secret, so only their use of TLS is kept. */
-function flagsOf(commandLine: readonly string[]): { name: string; hasTlsUrl: boolean }[] {
+/** Returns the flags that are set. */
+function flagsOf(commandLine: readonly string[]): { name: string; value: string }[] {
   return commandLine.flatMap((word, index) => {
     const [, name, value = commandLine[index + 1] ?? ""] =
       /^--?([a-z][\w-]*)(?:=(.*))?$/.exec(word) ?? [];
     if (name === undefined || value === "false" || word.endsWith("=")) return [];
-    return [{ name, hasTlsUrl: /(^|,)(https|unixs):/.test(value) }];
+    return [{ name, value }];
   });
 }

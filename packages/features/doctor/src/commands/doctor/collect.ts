@@ -64,10 +64,7 @@ export async function collect(session: Session): Promise<{
     writes,
     unstoredRevocations: await unstoredRevocations(session, serving?.probe),
     upgrade: flags.bool("upgrade")
-      ? await collectUpgrade(
-          live.map(({ probe }) => probe),
-          serving?.probe,
-        )
+      ? await collectUpgrade(live.map(({ probe }) => probe))
       : undefined,
     migration: flags.bool("migration")
       ? await collectMigration(

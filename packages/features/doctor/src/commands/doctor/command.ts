@@ -13,7 +13,7 @@ export const doctorCommand: Command = {
     ),
     bool(
       "upgrade",
-      "also report the upgrade steps that apply to members of 0.13.0; implies --deep",
+      "also report the upgrade steps that apply to members of 0.14.0; implies --deep",
     ),
     bool("deep", "also compare the hashes of the members' data, which reads each whole store"),
     bool("cluster", "also contact the other members, at their advertised client URLs", true),

@@ -143,8 +143,12 @@ export class MemberProbe {
 
   /** Whether the member has visible v2 keys or uses v2 auth. Null if it does not serve the v2 API. */
   async hasV2Data(): Promise<boolean | null> {
-    const [keys, auth] = await Promise.all([this.#get("/v2/keys/"), this.#get("/v2/auth/enable")]);
-    return auth.text?.includes('"enabled":true') || (keys.text?.includes('"nodes":') ?? null);
+    const [keys, hasAuth] = await Promise.all([this.#get("/v2/keys/"), this.hasV2Auth()]);
+    return hasAuth || (keys.text?.includes('"nodes":') ?? null);
+  }
+
+  async hasV2Auth(): Promise<boolean> {
+    return (await this.#get("/v2/auth/enable")).text?.includes('"enabled":true') === true;
   }
 
   /** Returns null if the call fails. */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { execSync } from "node:child_process";
+import { execFileSync, execSync } from "node:child_process";
+import { generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -11,10 +12,7 @@ import {
   skipWithoutRelease,
   TemporaryDirectory,
 } from "@kvorum/testkit";
-import { connect, doctor } from "../../testing/doctor.ts";
-
-/** The release whose upgrade steps doctor knows. */
-const OLDER = { version: "0.13.0", commit: "b4620df7" };
+import { doctor } from "../../testing/doctor.ts";
 
 async function check(url: string, ...flags: string[]) {
   const { findings, checks } = await doctor(url, "--upgrade", ...flags);
@@ -24,44 +22,43 @@ async function check(url: string, ...flags: string[]) {
   return { status, signs: found.map(({ evidence }) => evidence.split(" on ")[0]) };
 }
 
-test("--upgrade reports the steps that apply to a member of 0.13.0", {
-  skip: skipWithoutRelease(OLDER),
-}, async (t) => {
+test("--upgrade reports the steps that apply to a member of 0.14.0", {
+  skip: skipWithoutRelease(),
+}, async () => {
   using directory = TemporaryDirectory.create({ name: "upgrade" });
-  const command = (await buildRelease(OLDER)).server;
+  const { root, server: command } = await buildRelease();
   await using plain = await MemberProcess.start({ command });
   assert.deepEqual(await check(plain.clientUrl), { status: "ok", signs: [] });
 
+  const path = (name: string) => join(directory.path, name);
+  const { privateKey } = generateKeyPairSync("ed25519");
+  writeFileSync(path("jwt.pem"), privateKey.export({ type: "pkcs8", format: "pem" }));
   await using member = await MemberProcess.start({
     command,
     flags: [
-      "--client-cert-auth",
-      "--enable-catalog",
-      `--audit-log-path=${join(directory.path, "audit.log")}`,
+      `--auth-token=jwt,priv-key=${path("jwt.pem")},sign-method=EdDSA`,
+      "--auth-token-ttl=60",
+      `--audit-log-path=${path("audit.log")}`,
     ],
   });
-  await fetch(`${member.clientUrl}/v2/keys/k?value=v`, { method: "PUT" });
-  const { auth } = connect(t, member.clientUrl);
-  await auth.addUser("root", "p");
-  await auth.grantRole("root", "root");
-  await auth.enable();
-  assert.deepEqual(await check(member.clientUrl, "--user=root:p"), {
+  writeFileSync(path("schema.json"), '{"type":"object"}');
+  const flags = [`--endpoints=${member.clientUrl}`, "--dial-timeout=60s", "--command-timeout=60s"];
+  execFileSync(join(root, "bin/kvorum"), ["schema", "set", "a/", path("schema.json"), ...flags]);
+  const put = (route: string, body = "") =>
+    fetch(`${member.clientUrl}/v2/auth/${route}`, { method: "PUT", body });
+  await put("users/root", '{"user":"root","password":"p"}');
+  await put("enable");
+  assert.deepEqual(await check(member.clientUrl), {
     status: "warning",
-    signs: [
-      "--client-cert-auth",
-      "Authentication",
-      "The audit feature",
-      "v2 data",
-      "The catalog feature",
-    ],
+    signs: ["--auth-token-ttl", "v2 authentication", "The audit log", "Schemas"],
   });
 });
 
 test("--upgrade says that it cannot read a member's configuration file", {
-  skip: skipWithoutRelease(OLDER),
+  skip: skipWithoutRelease(),
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "upgrade" });
-  await using member = await MemberProcess.prepare({ command: (await buildRelease(OLDER)).server });
+  await using member = await MemberProcess.prepare({ command: (await buildRelease()).server });
   const file = join(directory.path, "etcd.yml");
   const settings = {
     "data-dir": member.dataDirectory,
@@ -78,7 +75,7 @@ test("--upgrade says that it cannot read a member's configuration file", {
 test("--upgrade does not check a member of this release", async () => {
   await using member = await MemberProcess.start({
     command: kvorumServer()!,
-    flags: ["--enable-catalog"],
+    flags: ["--auth-token-ttl=60"],
   });
   assert.deepEqual(await check(member.clientUrl), { status: "not checked", signs: [] });
 });
