@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { temporaryDirectory } from "@kvorum/base/testing";
 import { Pki, pairOf } from "@kvorum/net/testing";
 import { environmentOptions } from "./environment-options.ts";
 import type { EtcdOptions } from "./options.ts";
@@ -47,8 +47,7 @@ test("an unusable variable is an error", () => {
 });
 
 test("a renewed certificate is used once its key has been replaced too", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "kvorum-env-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryDirectory(t);
   const write = (name: string, pem: string | Uint8Array) => {
     writeFileSync(join(folder, "new"), pem);
     renameSync(join(folder, "new"), join(folder, name));

@@ -1,15 +1,14 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { temporaryDirectory } from "@kvorum/base/testing";
 import { errorTable } from "@kvorum/proto";
 import { isTransient } from "./bootstrap-auth.ts";
 import { MemoryServer } from "./testing/memory-server.ts";
 
 function flagsWith(t: TestContext, content: string | Buffer): { flags: string[] } {
-  const directory = mkdtempSync(join(tmpdir(), "kvorum-root-"));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   writeFileSync(join(directory, "password"), content);
   return { flags: [`--root-password-file=${join(directory, "password")}`] };
 }

@@ -1,12 +1,9 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
-import { freePorts } from "@kvorum/base/testing";
+import { freePorts, temporaryDirectory } from "@kvorum/base/testing";
 import { GrpcChannel, GrpcError, systemClock, unreferencedTimers } from "@kvorum/http2";
 import { etcdserverpb, GrpcStatus } from "@kvorum/proto";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
@@ -35,12 +32,6 @@ async function running(
   };
   t.after(stop);
   return { server, channel, stop };
-}
-
-function temporaryDirectory(t: TestContext): string {
-  const directory = mkdtempSync(join(tmpdir(), "kvorum-server-"));
-  t.after(() => rmSync(directory, { recursive: true, force: true }));
-  return directory;
 }
 
 async function put(channel: GrpcChannel, key: string, value: string): Promise<number> {

@@ -3,16 +3,14 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { repositoryRoot, until } from "@kvorum/base/testing";
+import { repositoryRoot, temporaryDirectory, until } from "@kvorum/base/testing";
 import { startEtcd } from "@kvorum/test-server";
 
 test("the TypeScript service compiles, passes its test, and resigns on SIGTERM", async (t) => {
-  const cwd = mkdtempSync(join(tmpdir(), "kvorum-service-"));
-  t.after(() => rmSync(cwd, { recursive: true }));
+  const cwd = temporaryDirectory(t);
   cpSync(join(repositoryRoot, "examples/typescript-service"), cwd, { recursive: true });
   mkdirSync(join(cwd, "node_modules"));
   symlinkSync(repositoryRoot, join(cwd, "node_modules/kvorum"));

@@ -17,5 +17,6 @@ export {
   skipWithoutShared,
 } from "./shared-files.ts";
 export { unservedAfterStorm } from "./storm.ts";
+export { temporaryDirectory } from "./temporary-directory.ts";
 export { drillLimitMs, HANG_LIMIT_MS } from "./time-limits.ts";
 export { until } from "./until.ts";

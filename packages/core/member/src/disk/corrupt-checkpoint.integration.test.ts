@@ -4,12 +4,11 @@
  */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
-import { FakeTime } from "@kvorum/base/testing";
+import { FakeTime, temporaryDirectory } from "@kvorum/base/testing";
 import { mvccpb } from "@kvorum/proto";
 import { checkLmdbFile, fastCrc32c, LMDB_FILE, LmdbBackend, NodeFileSystem } from "@kvorum/storage";
 import { Store } from "@kvorum/store";
@@ -45,8 +44,7 @@ for (const [part, marker] of [
   ["page", "key/000000\0"],
 ] as const) {
   test(`a corrupt ${part} of the index checkpoint is ignored and replaced`, async (t) => {
-    const directory = mkdtempSync(join(tmpdir(), "kvorum-checkpoint-"));
-    t.after(() => rmSync(directory, { recursive: true }));
+    const directory = temporaryDirectory(t);
     const backend = openBackend(directory);
     for (let i = 0; i < KEYS; i++) {
       const key = utf8ToBytes(`key/${String(i).padStart(6, "0")}`);

@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { temporaryDirectory } from "@kvorum/base/testing";
 import { NodeFileSystem } from "@kvorum/storage";
 import { ForcedMark } from "./forced-mark.ts";
 
 test("ForcedMark rejects only a repeated flag with other members, and syncs its changes", (t) => {
-  const root = mkdtempSync(join(tmpdir(), "kvorum-forced-"));
-  t.after(() => rmSync(root, { recursive: true }));
+  const root = temporaryDirectory(t);
   mkdirSync(join(root, "member"));
   const fileSystem = new NodeFileSystem();
   const mark = new ForcedMark(fileSystem, root);

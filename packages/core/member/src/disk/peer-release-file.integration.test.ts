@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { temporaryDirectory } from "@kvorum/base/testing";
 import { WindowsFileSystem } from "@kvorum/storage/testing";
 import { recordLog } from "../testing/fakes.ts";
 import { PeerReleaseFile } from "./peer-release-file.ts";
@@ -10,8 +10,7 @@ import { PeerReleaseFile } from "./peer-release-file.ts";
 const options = { skip: WindowsFileSystem.skip };
 
 test("consecutive updates are all saved under Windows' file rules", options, (t) => {
-  const directory = mkdtempSync(join(tmpdir(), "kvorum-peer-releases-"));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   mkdirSync(join(directory, "member"));
   const { log: logger, lines } = recordLog();
   const file = new PeerReleaseFile(directory, { fileSystem: new WindowsFileSystem(), logger });

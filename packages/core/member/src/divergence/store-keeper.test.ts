@@ -1,17 +1,14 @@
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
-import { FakeTime } from "@kvorum/base/testing";
+import { FakeTime, temporaryDirectory } from "@kvorum/base/testing";
 import { dataLayout, keptStorePaths, NodeFileSystem } from "@kvorum/storage";
 import { recordLog } from "../testing/fakes.ts";
 import type { Relation } from "./history-comparison.ts";
 import { StoreKeeper } from "./store-keeper.ts";
 
 function setUp(t: TestContext) {
-  const path = mkdtempSync(join(tmpdir(), "store-keeper-"));
-  t.after(() => rmSync(path, { recursive: true }));
+  const path = temporaryDirectory(t);
   const { snapDirectory, lmdbFile } = dataLayout(path);
   mkdirSync(snapDirectory, { recursive: true });
   /** Starts a member with a store, and offers it a snapshot. */

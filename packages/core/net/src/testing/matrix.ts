@@ -5,12 +5,12 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import type { AddressInfo, Socket } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { connect, createServer } from "node:tls";
+import { temporaryDirectory } from "@kvorum/base/testing";
 import { buildCrl } from "./certificate-builder.ts";
 import { chainCases } from "./chain-cases.ts";
 import { layoutCases } from "./layout-cases.ts";
@@ -53,8 +53,7 @@ export function writeCaseFiles(
   t: Pick<TestContext, "after">,
   { ca, local = defaultLocalPair, revoked = [] }: Omit<CaseFiles, "remote">,
 ): CasePaths {
-  const directory = mkdtempSync(join(tmpdir(), "kvorum-matrix-"));
-  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const write = (name: string, content: string | Buffer): string => {
     writeFileSync(join(directory, name), content);
     return join(directory, name);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { temporaryDirectory } from "@kvorum/base/testing";
 import { encodePem, pemCertificates } from "./pem.ts";
 import { defaultCas, systemCas } from "./system-cas.ts";
 
@@ -10,8 +10,7 @@ const pem = (content: string): string => encodePem("CERTIFICATE", Buffer.from(co
 const contents = (bundle: Buffer): string[] => pemCertificates(bundle).map(String);
 
 test("SSL_CERT_FILE replaces the system bundle; SSL_CERT_DIR and NODE_EXTRA_CA_CERTS add to it", (t) => {
-  const root = mkdtempSync(join(tmpdir(), "kvorum-cas-"));
-  t.after(() => rmSync(root, { recursive: true }));
+  const root = temporaryDirectory(t);
   const [bundle, extra, directory] = [join(root, "a"), join(root, "b"), join(root, "certs")];
   writeFileSync(bundle, `# ours\n${pem("a")}\r\n${pem("b")}`.trimEnd());
   writeFileSync(extra, pem("c"));

@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { temporaryDirectory } from "@kvorum/base/testing";
 import { Logger } from "@kvorum/telemetry";
 import { dataDirectoryRejection } from "./data-directory-kind.ts";
 
 test("dataDirectoryRefusal() distinguishes member, proxy and unrelated directories", (t) => {
-  const root = mkdtempSync(join(tmpdir(), "kvorum-kind-"));
-  t.after(() => rmSync(root, { recursive: true, force: true }));
+  const root = temporaryDirectory(t);
   const lines: string[] = [];
   const logger = Logger.create({
     level: "info",

@@ -3,15 +3,15 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { networkInterfaces, tmpdir } from "node:os";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { Scheduler } from "@kvorum/base";
-import { FakeTime } from "@kvorum/base/testing";
+import { FakeTime, temporaryDirectory } from "@kvorum/base/testing";
 import { parseServerUrl } from "../config/server-url.ts";
 import { HttpEndpoint } from "../http/http-endpoint.ts";
 import { ClientListener, READ_BUFFER_BYTES } from "./client-listener.ts";
@@ -207,8 +207,7 @@ test("ClientListener enables TCP keepalive probes after 30 s of inactivity", {
 });
 
 test("ClientListener replaces a Unix socket only if a killed process left it behind", async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), "kvorum-listener-"));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const path = join(directory, "a:0");
   const listen = async (): Promise<ClientListener> => {
     const address = { url: `unix://${path}`, host: "", port: 0, path };

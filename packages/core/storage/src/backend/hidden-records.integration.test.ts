@@ -2,13 +2,12 @@
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
 import { CorruptionError, EMPTY_BYTES, SeededRandom, utf8ToBytes } from "@kvorum/base";
 import { unreferencedTimers as timers } from "@kvorum/base/system";
-import { testSeeds } from "@kvorum/base/testing";
+import { temporaryDirectory, testSeeds } from "@kvorum/base/testing";
 import { etcdserverpb } from "@kvorum/proto";
 import { finishSteps, Store, scrubRecords } from "@kvorum/store";
 import { fastCrc32c } from "../checksum.ts";
@@ -20,8 +19,7 @@ import { LmdbBackend } from "./lmdb-backend.ts";
 import { BRANCH_PAGE, childPage, LARGE_VALUE, nodeOffset, SUBTREE } from "./lmdb-format.ts";
 import { LMDB_FILE } from "./lmdb-store-files.ts";
 
-const root = fs.mkdtempSync(join(tmpdir(), "kvorum-hidden-"));
-after(() => fs.rmSync(root, { recursive: true, force: true }));
+const root = temporaryDirectory({ after });
 
 const REVISIONS = 300;
 const keyAt = (main: number) => revisionKey({ main, sub: 0, tombstone: false });

@@ -2,11 +2,10 @@
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
-import * as os from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
-import { FakeTime } from "@kvorum/base/testing";
+import { FakeTime, temporaryDirectory } from "@kvorum/base/testing";
 import { allDbs } from "lmdb";
 import { lmdbEngine } from "../import-export/engine.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
@@ -15,8 +14,7 @@ import { OFFLINE_GATE } from "./backend-port.ts";
 import { revisionKey } from "./buckets.ts";
 import { LmdbEngine } from "./lmdb-engine.ts";
 
-const root = fs.mkdtempSync(join(os.tmpdir(), "kvorum-file-work-"));
-after(() => fs.rmSync(root, { recursive: true, force: true }));
+const root = temporaryDirectory({ after });
 
 const RECORDS = 4000;
 const engine = lmdbEngine({

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { temporaryDirectory } from "@kvorum/base/testing";
 import type { OpenFile } from "../file-system.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { pageBytesOf } from "../testing/lmdb-files.ts";
@@ -11,8 +11,7 @@ import { LmdbBackend } from "./lmdb-backend.ts";
 import { checkLmdbFile } from "./lmdb-file.ts";
 import { LMDB_FILE } from "./lmdb-store-files.ts";
 
-const directory = fs.mkdtempSync(join(tmpdir(), "kvorum-lmdb-file-"));
-after(() => fs.rmSync(directory, { recursive: true, force: true }));
+const directory = temporaryDirectory({ after });
 
 const timers = {
   after: () => ({ cancel: () => {} }),

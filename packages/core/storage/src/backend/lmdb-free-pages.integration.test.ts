@@ -6,18 +6,16 @@
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
-import * as os from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
-import { FakeTime, testSeeds } from "@kvorum/base/testing";
+import { FakeTime, temporaryDirectory, testSeeds } from "@kvorum/base/testing";
 import { pageBytesOf, verifyFile } from "../testing/lmdb-files.ts";
 import type { BackendView } from "./backend-port.ts";
 import { revisionKey } from "./buckets.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
 
-const directory = fs.mkdtempSync(join(os.tmpdir(), "kvorum-free-pages-"));
-after(() => fs.rmSync(directory, { recursive: true, force: true }));
+const directory = temporaryDirectory({ after });
 
 /** The length and the first byte of each revision's record. */
 type Content = Map<number, { readonly length: number; readonly fill: number }>;

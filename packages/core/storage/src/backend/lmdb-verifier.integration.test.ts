@@ -5,11 +5,10 @@
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { CorruptionError, SeededRandom, utf8ToBytes } from "@kvorum/base";
-import { FakeTime } from "@kvorum/base/testing";
+import { FakeTime, temporaryDirectory } from "@kvorum/base/testing";
 import { open as openLmdb } from "lmdb";
 import { ALWAYS_VERIFIED_BYTES } from "../limits.ts";
 import { pageBytesOf, verifyFile } from "../testing/lmdb-files.ts";
@@ -18,8 +17,7 @@ import { LmdbBackend } from "./lmdb-backend.ts";
 import { LmdbRevisions } from "./lmdb-revisions.ts";
 import { LMDB_FILE } from "./lmdb-store-files.ts";
 
-const root = fs.mkdtempSync(join(tmpdir(), "kvorum-verifier-"));
-after(() => fs.rmSync(root, { recursive: true, force: true }));
+const root = temporaryDirectory({ after });
 
 const RECORDS = 600;
 const ALL = { start: new Uint8Array(0), end: null };

@@ -1,9 +1,6 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { FakeTime } from "@kvorum/base/testing";
+import { FakeTime, temporaryDirectory } from "@kvorum/base/testing";
 import { raftpb } from "@kvorum/proto";
 import { COMMIT_TIMEOUT_MS } from "../limits.ts";
 import { MemoryFileSystem } from "../memory-file-system.ts";
@@ -11,8 +8,7 @@ import { Wal } from "../wal/wal.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
 
 function fixture(t: TestContext) {
-  const directory = mkdtempSync(join(tmpdir(), "log-gate-"));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const time = new FakeTime();
   const fileSystem = new MemoryFileSystem();
   const wal = Wal.create({

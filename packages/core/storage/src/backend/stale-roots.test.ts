@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readFileSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
 import { utf8ToBytes } from "@kvorum/base";
 import { unreferencedTimers } from "@kvorum/base/system";
+import { temporaryDirectory } from "@kvorum/base/testing";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { uint64Bytes } from "./buckets.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
@@ -16,8 +15,7 @@ const PAGE_BYTES = 4096;
 
 /** Returns the store's file after each of its commits. The last two can be without an entry. */
 async function commits(t: TestContext, endsWithoutEntry: boolean) {
-  const directory = mkdtempSync(join(tmpdir(), "kvorum-stale-"));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const backend = LmdbBackend.open({
     directory,
     timers: unreferencedTimers,

@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { DatagramReceiver, FakeTime } from "@kvorum/base/testing";
+import { DatagramReceiver, FakeTime, temporaryDirectory } from "@kvorum/base/testing";
 import { JournalSink } from "../logging/journal-sink.ts";
 import { Logger } from "../logging/logger.ts";
 import { sendDatagram } from "../unix-datagrams.ts";
@@ -21,8 +19,7 @@ async function receive(t: TestContext, path: string): Promise<DatagramReceiver> 
 }
 
 function freshPath(t: TestContext): string {
-  const directory = mkdtempSync(join(tmpdir(), "kvorum-socket-"));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   return join(directory, "socket");
 }
 

@@ -1,11 +1,11 @@
 /** Runs the package rules of `npm run check` on a repository with two packages. */
 
 import assert from "node:assert/strict";
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { temporaryDirectory } from "@kvorum/base/testing";
 
 const SCRIPTS = ["check-packages", "citations", "import-circles", "layers", "workspaces"];
 const LIBRARY = "client/library";
@@ -21,8 +21,7 @@ async function check(
   sources: Record<string, string>,
   rules: object = {},
 ): Promise<string[]> {
-  const root = mkdtempSync(join(tmpdir(), "kvorum-layers-"));
-  t.after(() => rmSync(root, { recursive: true }));
+  const root = temporaryDirectory(t);
   const manifest = (name: string, dependency: string): string =>
     JSON.stringify({ name, dependencies: { [dependency]: "*" } });
   const files = {

@@ -1,17 +1,14 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { FakeTime } from "@kvorum/base/testing";
+import { FakeTime, temporaryDirectory } from "@kvorum/base/testing";
 import { NodeFileSystem, Wal } from "@kvorum/storage";
 import { sampleStore } from "../testing/sample-store.ts";
 import { openRunningSource } from "./live-source.ts";
 
 /** Opens a store that stays at index 8, and returns the warnings. */
 async function openWithLog(t: TestContext, lastIndex: number, commit: number): Promise<string> {
-  const root = mkdtempSync(join(tmpdir(), "kvorum-live-source-"));
-  t.after(() => rmSync(root, { recursive: true }));
+  const root = temporaryDirectory(t);
   const { dataDirectory } = await sampleStore(root);
   const [fileSystem, timers, walDirectory] = [
     new NodeFileSystem(),

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { temporaryDirectory } from "@kvorum/base/testing";
 import { bool, FlagSet, text } from "@kvorum/command-kit";
 import { restoreFlags } from "@kvorum/offline/restore-flags";
 import { applyConfigFile, clusterOfVoters } from "./member-settings.ts";
@@ -86,8 +87,7 @@ spec:
 });
 
 test("a Pod's configuration file is read from the host", (t) => {
-  const host = mkdtempSync(join(tmpdir(), "kvorum-settings-"));
-  t.after(() => rmSync(host, { recursive: true }));
+  const host = temporaryDirectory(t);
   writeFileSync(join(host, "etcd.yml"), "name: a\ndata-dir: /pod/data");
   const pod = `kind: Pod
 spec:

@@ -1,13 +1,12 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { temporaryDirectory } from "@kvorum/base/testing";
 import { installationId } from "./installation-id.ts";
 
 test("the ID comes from Consul's data directory, else the machine ID, else the name", (t) => {
-  const directory = mkdtempSync(join(tmpdir(), "kvorum-id-"));
-  t.after(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const [machine, data] = [join(directory, "machine-id"), join(directory, "data")];
   const lines: string[] = [];
   const id = (dataDir = "") => installationId("n", dataDir, (line) => lines.push(line), [machine]);
