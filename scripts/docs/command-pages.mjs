@@ -29,6 +29,7 @@ The flag takes precedence. The [v2 commands](etcdctl-v2.md) have a separate page
     "docs/reference/commands/kvorum.md": toolPage(
       kvorum,
       "Runs the commands that Kvorum adds to etcd's. The global flags read etcdctl's `ETCDCTL_*` variables.",
+      { sharesWith: etcdctl },
     ),
   };
 }
@@ -48,7 +49,11 @@ two proxy commands do not. [etcdctl](commands/etcdctl.md), [etcdutl](commands/et
   );
 }
 
-function toolPage({ root, globalFlags }, introduction, title = root.name) {
+function toolPage({ root, globalFlags }, introduction, { title = root.name, sharesWith } = {}) {
+  const other = sharesWith && {
+    flags: sharesWith.globalFlags.map(describeFlag),
+    link: `[${sharesWith.root.name}](${sharesWith.root.name}.md#global-flags)`,
+  };
   const index = visibleSubcommands(root).map(({ name }) => `[${name}](#${root.name}-${name})`);
   return blocks(
     `# ${title}`,
@@ -56,7 +61,7 @@ function toolPage({ root, globalFlags }, introduction, title = root.name) {
     introduction,
     `Commands: ${index.join(", ")}.`,
     "## Global flags",
-    flagTable(globalFlags.map(describeFlag)),
+    ...flagBlocks(globalFlags.map(describeFlag), other ? [other] : []),
     ...entries(root, root.name).map(section),
   );
 }
@@ -81,7 +86,7 @@ function v2Page() {
     { root, globalFlags: etcdctlV2.globalOptions.map(flagOf) },
     `\`etcdctl\` uses the [v2 API](../../develop/v2.md) if \`ETCDCTL_API=2\` is set, or if the command or an option exists only on this page. Global
 flags go before the command.`,
-    "etcdctl for the v2 API",
+    { title: "etcdctl for the v2 API" },
   );
 }
 
@@ -94,17 +99,14 @@ function entries(parent, parentName, depth = 1) {
 }
 
 /** A link replaces this many rows or more, if an earlier command on the page has the same ones. */
-const MIN_SHARED_FLAGS = 7;
+const MIN_SHARED_FLAGS = 4;
 
 const flagsOf = ({ groupFlags = [], flags = [] }) => [...groupFlags, ...flags].map(describeFlag);
 
-function flagBlocks(command, earlier) {
-  const flags = flagsOf(command);
-  for (const other of earlier) {
-    const known = flagsOf(other.command);
+function flagBlocks(flags, earlier) {
+  for (const { flags: known, link } of earlier) {
     const shared = flags.filter((flag) => known.some((one) => isDeepStrictEqual(one, flag)));
     if (shared.length < MIN_SHARED_FLAGS) continue;
-    const link = `[${other.name}](#${other.name.replaceAll(" ", "-")})`;
     return [
       flagTable(flags.filter((flag) => !shared.includes(flag))),
       `Flags shared with ${link}: ${shared.map(({ name }) => `\`--${name}\``).join(", ")}.`,
@@ -115,11 +117,15 @@ function flagBlocks(command, earlier) {
 
 function section({ command, name, depth }, index, all) {
   const { summary, positionals, notes, groupFlags = [] } = command;
+  const earlier = all.slice(0, index).map((other) => ({
+    flags: flagsOf(other.command),
+    link: `[${other.name}](#${other.name.replaceAll(" ", "-")})`,
+  }));
   return blocks(
     `${"#".repeat(depth + 1)} ${name}`,
     `${escaped(summary)}.${groupFlags.length === 0 ? "" : " Every subcommand takes these flags:"}`,
     positionals ? `\`\`\`text\n${name} ${positionals}\n\`\`\`` : "",
-    ...flagBlocks(command, all.slice(0, index)),
+    ...flagBlocks(flagsOf(command), earlier),
     notes === undefined ? "" : formatNotes(notes),
   );
 }

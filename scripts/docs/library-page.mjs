@@ -35,12 +35,27 @@ function exportsOf(file) {
   return found;
 }
 
+/** Omits what only the compiler needs, and shows doc comments as line comments. */
+function readable(code) {
+  return code
+    .replace(/^ *\/\*\* @deprecated Not supported.*\n.*\n/gm, "")
+    .replace(/^ *protected constructor\(\);\n/gm, "")
+    .replace(/^( *)\/\*\*\s([\s\S]*?)\s\*\/\n/gm, (_, indent, text) => {
+      const lines = text
+        .trimEnd()
+        .replace(/^ *\* ?/gm, "")
+        .split("\n");
+      return lines.map((line) => `${`${indent}// ${line}`.trimEnd()}\n`).join("");
+    })
+    .replace(/^( *(?:static )?)readonly /gm, "$1");
+}
+
 function declarationSection([name, { comment, code }]) {
   const [description, ...examples] = comment.replace(/^ ?\*? ?/gm, "").split(/^@example\n/m);
   const parts = [
     `### ${name}`,
     description.replace(/^@(\w+)/gm, "- *$1*").trim(),
-    ...[code, ...examples].map((text) => `\`\`\`ts\n${text.trim()}\n\`\`\``),
+    ...[readable(code), ...examples].map((text) => `\`\`\`ts\n${text.trim()}\n\`\`\``),
   ];
   return `${parts.filter((part) => part !== "").join("\n\n")}\n`;
 }
@@ -60,7 +75,8 @@ export function libraryPage() {
 
 ${NOTICE}
 
-[The guide](../develop/library.md) introduces the library, with an example of each call.
+[The guide](../develop/library.md) introduces the library, with an example of each call. Treat all properties as read-only. A class that shows no
+constructor is created by the library.
 
 ${sections.join("\n")}`;
 }
