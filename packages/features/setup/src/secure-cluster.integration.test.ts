@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ApiServer } from "@kvorum/end-to-end";
 import { Etcd } from "@kvorum/library";
-import { findProgram, NamespaceNetwork, skipWithout, until } from "@kvorum/testkit";
+import { findProgram, HANG_LIMIT_MS, NamespaceNetwork, skipWithout, until } from "@kvorum/testkit";
 import { sh } from "./commands/steps.ts";
 import { openConsole } from "./testing/browser.ts";
 import { Hosts } from "./testing/hosts.ts";
@@ -151,6 +151,7 @@ print(base64.b64decode(response["kvs"][0]["value"]).decode())`;
         const etcd = new Etcd({
           endpoints: [hosts.url(host)],
           tls: { ca: ca!, cert: cert!, key: key! },
+          timeoutMs: HANG_LIMIT_MS,
         });
         await etcd.put("load", "x").finally(() => etcd.close());
       } while (isRenewing);
