@@ -12,8 +12,8 @@ import type { ByteText } from "./tree-node.ts";
 const ESCAPED = /[^ !#-%'-;=?-[\]-\x7f]/;
 /** Up to this length, one regular expression is faster than several native searches. */
 const SHORT_TEXT_BYTES = 64;
-/** `JSON.stringify` does not escape HTML characters, and is slow on text with many escapes. */
-const NOT_STRINGIFIED = ['"', "\n", "<", ">", "&"];
+/** `JSON.stringify` does not escape HTML characters. */
+const NOT_STRINGIFIED = ["<", ">", "&"];
 /** The longest escape of one byte. */
 const ESCAPE_BYTES = 6;
 /** Input bytes per chunk. */

@@ -66,21 +66,20 @@ const NO_VALUE = '"value":""';
 export function nodeJson(node: NodeView, options: JsonOptions): ByteText {
   const { nodes } = node;
   if (nodes !== null && nodes.length > 0) {
-    const { start, end } = directoryJson(node, options);
-    return `${start}${nodes.map((child) => nodeJson(child, options)).join(",")}${end}`;
+    const children = nodes.map((child) => nodeJson(child, options)).join(",");
+    return `${directoryStart(node, options)}${children}${directoryEnd(node)}`;
   }
   return `{${joinFields(ownFields(node, options), indexFields(node))}}`;
 }
 
-/** Returns the JSON before and after the children of a non-empty directory listing. */
-export function directoryJson(
-  node: NodeView,
-  options: JsonOptions,
-): { readonly start: ByteText; readonly end: ByteText } {
-  return {
-    start: `{${joinFields(ownFields(node, options), '"nodes":[')}`,
-    end: `${joinFields("]", indexFields(node))}}`,
-  };
+/** Returns the JSON before the children of a non-empty directory listing. */
+export function directoryStart(node: NodeView, options: JsonOptions): ByteText {
+  return `{${joinFields(ownFields(node, options), '"nodes":[')}`;
+}
+
+/** Returns the JSON after the children. */
+export function directoryEnd(node: NodeView): ByteText {
+  return `${joinFields("]", indexFields(node))}}`;
 }
 
 /** Joins two lists of fields, either of which may be empty. */

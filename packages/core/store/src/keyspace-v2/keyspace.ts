@@ -277,9 +277,7 @@ export class Keyspace {
   set(path: ByteText, options: WriteOptions & { readonly isDirectory: boolean }): KeyspaceEvent {
     return this.#counted("sets", () => {
       const clean = cleanPath(path);
-      const existing = this.#findOrNull(clean);
-      if (options.isRefresh && existing === null) this.#find(clean);
-      const value = options.isRefresh ? existing!.value : options.value;
+      const { value } = options.isRefresh ? this.#find(clean) : options;
       return this.#make("set", clean, { ...options, value });
     });
   }

@@ -5,7 +5,7 @@
 
 import { slicedSort } from "../sliced-sort.ts";
 import type { ListingOptions, NodeView } from "./keyspace-event.ts";
-import { directoryJson, type JsonOptions, nodeJson } from "./keyspace-json.ts";
+import { directoryEnd, directoryStart, type JsonOptions, nodeJson } from "./keyspace-json.ts";
 import {
   LISTING_CHUNK_CHARS,
   LISTING_STEP_COMPARISONS,
@@ -64,10 +64,10 @@ export function* renderListing(
     let text = "";
     if (child === undefined) {
       const { view } = directory;
-      text += directory.isEmpty ? nodeJson(view, options) : directoryJson(view, options).end;
+      text += directory.isEmpty ? nodeJson(view, options) : directoryEnd(view);
       open.pop();
     } else if (!child.isHidden) {
-      text += directory.isEmpty ? directoryJson(directory.view, options).start : ",";
+      text += directory.isEmpty ? directoryStart(directory.view, options) : ",";
       directory.isEmpty = false;
       if (options.isRecursive && child.isDirectory) {
         open.push(yield* openDirectory(child, snapshot, options));

@@ -58,16 +58,20 @@ export class TreeNode {
 
   /** The last path segment. */
   get name(): ByteText {
-    return this.path.slice(this.path.lastIndexOf("/") + 1);
+    return this.path.slice(nameStart(this));
   }
 
   /** Hidden nodes are omitted from listings and are not visible to watchers on their ancestors. */
   get isHidden(): boolean {
-    return this.path.charCodeAt(this.path.lastIndexOf("/") + 1) === UNDERSCORE;
+    return this.path.charCodeAt(nameStart(this)) === UNDERSCORE;
   }
 }
 
 const UNDERSCORE = 0x5f;
+
+function nameStart({ parent }: TreeNode): number {
+  return parent === null || parent.parent === null ? 1 : parent.path.length + 1;
+}
 
 /** Yields the node and all its descendants in pre-order. */
 export function* treeOf(top: TreeNode): Generator<TreeNode, void> {
