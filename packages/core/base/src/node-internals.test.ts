@@ -11,6 +11,7 @@ import { setImmediate } from "node:timers/promises";
 import { connect as connectTls, createServer as createTlsServer, TLSSocket } from "node:tls";
 import {
   allowHttpHalfOpen,
+  closeDescriptor,
   descriptorOf,
   hasReceivedEnd,
   latin1Slice,
@@ -140,6 +141,14 @@ test("rawSocketOf() returns the connection below a TLS socket", async (t) => {
   client.write("this is not a TLS handshake");
   const [, secure] = (await once(server, "tlsClientError")) as [Error, TLSSocket];
   assert.equal(rawSocketOf(secure), socket);
+});
+
+test("closeDescriptor() closes the connection, but not the socket", async (t) => {
+  const { client, socket } = await connection(t);
+  closeDescriptor(socket);
+  await once(client.resume(), "end");
+  assert.deepEqual([socket.destroyed, transportDescriptorOf(socket)], [false, -1]);
+  await once(socket.destroy(), "close");
 });
 
 test("listeningDescriptorOf() reports a socket until the server is closed", async () => {

@@ -17,6 +17,8 @@ interface StreamHandle {
   readonly bytesWritten?: number;
   readonly writeQueueSize?: number;
   readonly reading?: boolean;
+  close?(): void;
+  getServername?(): string | false;
   readStart?(): number;
   readStop?(): number;
   useUserBuffer?(buffer: Uint8Array): void;
@@ -179,4 +181,29 @@ export function closeHttpServer(server: HttpServer, spared: readonly Socket[]): 
 export function hasReceivedEnd(socket: Socket): boolean {
   const { _readableState } = socket as { readonly _readableState?: { readonly ended?: boolean } };
   return _readableState?.ended === true;
+}
+
+/**
+ * Closes a socket's descriptor without destroying the socket, after the connection has moved to a
+ * duplicate of the descriptor. The socket emits `close` only after `destroy`.
+ */
+export function closeDescriptor(socket: Socket): void {
+  handleOf(socket)?.close?.();
+  Object.assign(socket, { _handle: null });
+}
+
+/**
+ * Receives the `newSession` events of one connection, which the server emits without the socket. The
+ * connection sends nothing until `release` is called. Also sets `servername`, which a TLS 1.2
+ * connection would get only after the release. The alert test in `io-threads.test.ts` covers it.
+ */
+export function onNewSession(socket: TLSSocket, listener: (release: () => void) => void): void {
+  const emit = (event: string, _id: Buffer, _session: Buffer, release: () => void): boolean => {
+    if (event !== "newSession") return false;
+    // At any other time, the TLS state may have been freed, and this call would abort the process.
+    Object.assign(socket, { servername: handleOf(socket)?.getServername?.() });
+    listener(release);
+    return true;
+  };
+  Object.assign(socket, { server: { emit } });
 }

@@ -33,7 +33,14 @@ export {
 export { servingLimitation } from "./tls/limitations.ts";
 export { isIssuer } from "./tls/local-chain.ts";
 export { normalizeTlsCredentials, type TlsCredentials } from "./tls/normalize.ts";
-export { verifyPeer, withTlsPrefix } from "./tls/peer-chain.ts";
+export {
+  copyPeerCertificates,
+  type PeerCopies,
+  type PeerSocket,
+  peerFromCopies,
+  verifyPeer,
+  withTlsPrefix,
+} from "./tls/peer-chain.ts";
 export { encodeCertificates, pemCertificates } from "./tls/pem.ts";
 export { defaultCas, systemCas } from "./tls/system-cas.ts";
 export { type Certificate, parseCertificate, parseName } from "./x509/certificate.ts";

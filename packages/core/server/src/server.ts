@@ -40,6 +40,7 @@ import { RouteTable } from "./http/route-table.ts";
 import { createHttpBuffers } from "./http-servers.ts";
 import { startInMemory } from "./in-memory.ts";
 import { createListeners } from "./listeners/listeners.ts";
+import { IoThreads } from "./listeners/threads/io-threads.ts";
 import { createServerMetrics } from "./metrics/families.ts";
 import { GrpcMetrics } from "./metrics/grpc-metrics.ts";
 import { watchLoop } from "./metrics/loop-watch.ts";
@@ -116,11 +117,13 @@ async function start(
   const rootPassword = readRootPassword(config.rootPasswordFile, logger);
   logSettings(config, logger, isRestart);
   const names = new CachingResolver(ports);
-  const listeners = createListeners(config, tls, maxClientConnections());
+  const ioThreads = createIoThreads(config, logger);
+  const listeners = createListeners(config, tls, maxClientConnections(), ioThreads);
   const listen = async (): Promise<void> => {
     for (const listener of listeners.all) await listener.listen();
   };
   try {
+    ioThreads?.start();
     // If a discovery token is used, bind the ports first, so that a port conflict does not use up
     // the token. Otherwise, bind the ports after finding the cluster, because new members probe
     // each other at this stage. An unbound port refuses a probe immediately, whereas a bound port
@@ -132,6 +135,7 @@ async function start(
     if (!isBoundFirst) await listen();
     return await serve(config, logger, ports, {
       listeners,
+      ioThreads,
       tls,
       tokens,
       rootPassword,
@@ -140,7 +144,20 @@ async function start(
     });
   } catch (error) {
     await Promise.all(listeners.all.map((listener) => listener.close()));
+    await ioThreads?.close();
     throw error;
+  }
+}
+
+/** @throws StartRefused, logged */
+function createIoThreads(config: ServerConfig, logger: Logger): IoThreads | null {
+  try {
+    return config.ioThreads === 0 ? null : new IoThreads(config.ioThreads);
+  } catch (error) {
+    if (!(error instanceof SystemCallError)) throw error;
+    const message = `--io-threads: ${error.message}`;
+    logger.fatal("failed to start I/O threads", { error: message });
+    throw new StartRefused(message);
   }
 }
 
@@ -219,6 +236,11 @@ async function serve(
   try {
     const opened = await openWithExtensions(startup, ended.report);
     const { member } = opened;
+    const { ioThreads } = foundation;
+    if (ioThreads !== null) {
+      void ioThreads.failure.then((error) => member.fail(error));
+      stops.components.defer(() => ioThreads.close());
+    }
     const api = createApi(startup, opened);
     const { routes, sharing } = api;
     if (config.enableV2) addV2Api(startup, member, api.passwords);

@@ -14,6 +14,7 @@ import type { HttpBuffers } from "./http/buffers/http-buffers.ts";
 import type { RouteTable } from "./http/route-table.ts";
 import type { ClientListener } from "./listeners/client-listener.ts";
 import type { Listeners } from "./listeners/listeners.ts";
+import type { IoThreads } from "./listeners/threads/io-threads.ts";
 import type { createServerMetrics } from "./metrics/families.ts";
 import type { GrpcMetrics } from "./metrics/grpc-metrics.ts";
 import type { openMember } from "./open-member.ts";
@@ -24,6 +25,8 @@ import type { MemberTls } from "./tls/create-tls.ts";
 /** The dependencies that are created before the member. */
 export interface Foundation {
   readonly listeners: Listeners;
+  /** Null without --io-threads. */
+  readonly ioThreads: IoThreads | null;
   readonly tls: MemberTls;
   /** Resolves the host names of peers. */
   readonly names: CachingResolver;

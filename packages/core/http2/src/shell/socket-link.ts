@@ -3,7 +3,7 @@
  * one write at a time, and closes the socket gracefully.
  *
  * For a `net.Socket`, reads and writes bypass Node's streams, which cost more than processing the frames.
- * Any other duplex stream is used through its public methods.
+ * So do those of a `DirectSocket`. Any other duplex stream is used through its public methods.
  */
 
 import { Socket } from "node:net";
@@ -32,6 +32,20 @@ const SMALL_REQUEST_FRAMES = 6;
 
 /** The estimated time to read a chunk into a backlog. A measurement would miss the decryption. */
 const READ_AHEAD_MS = 0.02;
+
+/** A stream that offers what `readIntoBuffer` and `writeUnqueued` provide for a `net.Socket`. */
+export interface DirectSocket extends Duplex {
+  /** The connection's descriptor, or -1 once it is closed. */
+  readonly descriptor: number;
+  /** Replaces the `data` event. `chunk` is valid only during the call. */
+  readDirectly(onRead: (chunk: Uint8Array) => void): void;
+  /** Only one write may be in progress. */
+  writeDirectly(bytes: Uint8Array, done: (error?: Error | null) => void): void;
+}
+
+export function isDirectSocket(socket: Duplex): socket is DirectSocket {
+  return "readDirectly" in socket;
+}
 
 /** What a link needs from the server or channel that owns it. */
 export interface LinkOwner {
@@ -82,6 +96,7 @@ export class SocketLink implements ConnectionHost, PhasedLink {
   #awaitsTurn = false;
   #closeTimer: TimerHandle | null = null;
   readonly #isRawSocket: boolean;
+  readonly #direct: DirectSocket | null;
   readonly #onWriteDone: (error?: Error | null) => void;
 
   constructor(socket: Duplex, owner: LinkOwner, address: string) {
@@ -89,6 +104,7 @@ export class SocketLink implements ConnectionHost, PhasedLink {
     this.address = address;
     this.#owner = owner;
     this.#isRawSocket = socket instanceof Socket;
+    this.#direct = isDirectSocket(socket) ? socket : null;
     this.#onWriteDone = (error) => this.#written(error ?? null);
     socket.on("error", (error: Error) => this.#lost(error.message));
     socket.on("close", () => this.#closed());
@@ -122,7 +138,8 @@ export class SocketLink implements ConnectionHost, PhasedLink {
       const chunk = readBuffer.subarray(0, length);
       if (phases?.defer(this, chunk) !== true) this.#received(chunk);
     };
-    if (!(socket instanceof Socket && readIntoBuffer(socket, readBuffer, onRead))) {
+    if (this.#direct !== null) this.#direct.readDirectly((chunk) => this.#received(chunk));
+    else if (!(socket instanceof Socket && readIntoBuffer(socket, readBuffer, onRead))) {
       socket.on("data", (chunk: Uint8Array) => this.#received(chunk));
     }
     if (socket.closed) this.#closed();
@@ -285,6 +302,7 @@ export class SocketLink implements ConnectionHost, PhasedLink {
       this.#isWritingSync = true;
       const view = bytes.subarray(0, length);
       if (this.#isRawSocket) writeUnqueued(this.socket as Socket, view, this.#onWriteDone);
+      else if (this.#direct !== null) this.#direct.writeDirectly(view, this.#onWriteDone);
       else this.socket.write(view, this.#onWriteDone);
       this.#isWritingSync = false;
       if (this.#writing !== null) connection.onWriteDelayed(connection.nowMs);
@@ -363,6 +381,8 @@ export class LinkTick extends WheelTimer {
     this.#wasLate = !this.#wasLate && nowMs - this.dueMs >= TICK_MS / 2;
     if (!this.#wasLate) this.#link.tick(nowMs);
     if (this.#link.connection.isEnded) return;
-    this.#wheel.start(this, this.#wasLate ? nowMs : nowMs + TICK_MS);
+    // The input of a direct socket must first pass through another thread.
+    const readMs = this.#wasLate && isDirectSocket(this.#link.socket) ? TICK_MS / 2 : 0;
+    this.#wheel.start(this, nowMs + (this.#wasLate ? readMs : TICK_MS));
   }
 }

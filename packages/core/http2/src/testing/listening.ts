@@ -1,6 +1,7 @@
 /** A real server on an ephemeral port, for tests of the socket layer. */
 
-import { type AddressInfo, createServer, type Server } from "node:net";
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
 import { authorizeClient } from "@kvorum/net";
 import { Http2Server, type Http2ServerOptions } from "../shell/server.ts";
@@ -12,11 +13,20 @@ export interface Listening {
   close(): Promise<void>;
 }
 
-export async function listen(options: Http2ServerOptions, tls?: TlsOptions): Promise<Listening> {
+/** Returns a `listen` whose plaintext sockets pass through `wrap`. */
+export function listenWith(wrap: (socket: Socket) => Duplex): typeof listen {
+  return (options, tls) => listen(options, tls, wrap);
+}
+
+export async function listen(
+  options: Http2ServerOptions,
+  tls?: TlsOptions,
+  wrap = (socket: Socket): Duplex => socket,
+): Promise<Listening> {
   const http2 = new Http2Server(options);
   const server: Server =
     tls === undefined
-      ? createServer((socket) => http2.accept(socket, null))
+      ? createServer((socket) => http2.accept(wrap(socket), null))
       : createTlsServer({ ALPNProtocols: ["h2"], ...tls }, (socket) => {
           if (socket.authorized)
             authorizeClient(socket, String(socket.getPeerCertificate().subject?.CN ?? ""));

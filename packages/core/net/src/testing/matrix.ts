@@ -90,9 +90,16 @@ export async function assertVerdicts(
 }
 
 /** Whether the listener responds to an HTTP request from the case's remote side. */
-export function listenerAccepts(port: number, { remote }: CaseFiles): Promise<boolean> {
-  const socket = connect({ ...PROBE_OPTIONS, ...remote, host: "127.0.0.1", port }, () =>
-    socket.write("GET /version HTTP/1.1\r\nHost: etcd\r\n\r\n"),
+export function listenerAccepts(
+  port: number,
+  { remote }: CaseFiles,
+  probe: { readonly ALPNProtocols?: string[]; readonly request: string | Uint8Array } = {
+    request: "GET /version HTTP/1.1\r\nHost: etcd\r\n\r\n",
+  },
+): Promise<boolean> {
+  const { request, ...alpn } = probe;
+  const socket = connect({ ...PROBE_OPTIONS, ...remote, ...alpn, host: "127.0.0.1", port }, () =>
+    socket.write(request),
   );
   return receivesData(socket);
 }

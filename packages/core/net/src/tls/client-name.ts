@@ -4,12 +4,14 @@
  */
 
 import type { Duplex } from "node:stream";
-import type { TLSSocket } from "node:tls";
 
 const commonNames = new WeakMap<Duplex, string>();
 
 /** Call once the client's certificate has been verified. */
-export function authorizeClient(socket: TLSSocket, commonName: string): void {
+export function authorizeClient(
+  socket: Duplex & { authorized: boolean },
+  commonName: string,
+): void {
   socket.authorized = true;
   commonNames.set(socket, commonName);
 }

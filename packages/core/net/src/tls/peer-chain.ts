@@ -1,11 +1,42 @@
 /** Reads and verifies the certificates that the remote side of a connection presented. */
 
-import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import { type Certificate, parseCertificate } from "../x509/certificate.ts";
 import { CertificateError } from "../x509/certificate-error.ts";
 import { type Chain, type VerifyOptions, verifyChain } from "../x509/verify.ts";
 
-export type PeerSocket = Pick<TLSSocket, "getPeerCertificate" | "getPeerX509Certificate">;
+interface CertificateLink {
+  readonly raw?: Buffer;
+  readonly issuerCertificate?: CertificateLink | undefined;
+}
+
+/** The methods of a TLS socket that return the remote side's certificates. */
+export interface PeerSocket {
+  getPeerCertificate(detailed: true): CertificateLink | null;
+  getPeerX509Certificate(): CertificateLink | undefined;
+}
+
+/** The results of a `PeerSocket` in DER, which can be sent to another thread. */
+export interface PeerCopies {
+  readonly linked: readonly Uint8Array[];
+  readonly presented: readonly Uint8Array[];
+}
+
+export function copyPeerCertificates(socket: PeerSocket): PeerCopies {
+  const linked = certificatesOf(socket.getPeerCertificate(true));
+  return { linked, presented: certificatesOf(socket.getPeerX509Certificate()) };
+}
+
+export function peerFromCopies({ linked, presented }: PeerCopies): PeerSocket {
+  const link = (certificates: readonly Uint8Array[]): CertificateLink | undefined =>
+    certificates.reduceRight<CertificateLink | undefined>(
+      (issuerCertificate, der) => ({ raw: Buffer.from(der), issuerCertificate }),
+      undefined,
+    );
+  return {
+    getPeerCertificate: () => link(linked) ?? null,
+    getPeerX509Certificate: () => link(presented),
+  };
+}
 
 /**
  * Verifies the certificates that the remote side presented, in any order, and returns them. Returns
@@ -17,7 +48,7 @@ export function verifyPeer(socket: PeerSocket, options: VerifyOptions): Chain | 
   if (linked === null) return null;
   const error = failureOf(linked, options);
   if (error === null) return linked;
-  const presented = presentedCertificates(socket);
+  const presented = certificatesOf(socket.getPeerX509Certificate());
   if (presented.every((der) => linked.some(({ raw }) => raw.equals(der)))) throw error;
   const chain = chainOf(linked[0], presented);
   verifyChain(chain, options);
@@ -39,12 +70,19 @@ function failureOf(chain: Chain, options: VerifyOptions): CertificateError | nul
   }
 }
 
-function presentedCertificates(socket: PeerSocket): Buffer[] {
-  const presented: Buffer[] = [];
-  for (let link = socket.getPeerX509Certificate(); link; link = link.issuerCertificate) {
-    presented.push(link.raw);
+function certificatesOf(first: CertificateLink | null | undefined): Buffer[] {
+  const certificates: Buffer[] = [];
+  // A self-signed certificate is its own `issuerCertificate`.
+  const seen = new Set<CertificateLink>();
+  for (
+    let link = first;
+    link?.raw !== undefined && !seen.has(link);
+    link = link.issuerCertificate
+  ) {
+    seen.add(link);
+    certificates.push(link.raw);
   }
-  return presented;
+  return certificates;
 }
 
 /**
@@ -54,16 +92,8 @@ function presentedCertificates(socket: PeerSocket): Buffer[] {
  * Node also stops when that issuer is the last of the remaining certificates.
  * @throws CertificateError
  */
-export function peerChain(peer: Partial<DetailedPeerCertificate> | null): Chain | null {
-  const chain: Certificate[] = [];
-  // A self-signed certificate is its own `issuerCertificate`.
-  const seen = new Set<unknown>();
-  for (let link = peer; link?.raw !== undefined && !seen.has(link);) {
-    seen.add(link);
-    chain.push(parseCertificate(Buffer.from(link.raw)));
-    link = link.issuerCertificate ?? null;
-  }
-  const [leaf, ...others] = chain;
+export function peerChain(peer: CertificateLink | null): Chain | null {
+  const [leaf, ...others] = certificatesOf(peer).map((der) => parseCertificate(Buffer.from(der)));
   return leaf === undefined ? null : [leaf, ...others];
 }
 

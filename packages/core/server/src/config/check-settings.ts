@@ -21,6 +21,7 @@ export type WarningSink = (message: string, fields: { readonly [name: string]: s
 export const ADVERTISE_REQUIRED =
   "--advertise-client-urls is required when --listen-client-urls is set explicitly";
 
+const MAX_IO_THREADS = 16;
 const MAX_ELECTION_MS = 50_000;
 const MAX_SAMPLES_PER_MILLION = 1_000_000;
 
@@ -166,6 +167,9 @@ function checkFeatures(settings: Settings, warn: WarningSink): string | null {
           ? `tracing sampling rate must be less than ${MAX_SAMPLES_PER_MILLION}`
           : traceAddressFault(settings["distributed-tracing-address"]);
     if (reason !== null) return `distributed tracing configurition is not valid: (${reason})`;
+  }
+  if (settings["io-threads"] > MAX_IO_THREADS) {
+    return `--io-threads must be at most ${MAX_IO_THREADS}`;
   }
   const gates = resolveGates(settings["feature-gates"]);
   if (gates.LeaseCheckpoint && !gates.LeaseCheckpointPersist) {

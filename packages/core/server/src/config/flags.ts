@@ -206,6 +206,7 @@ const table = {
   "downgrade-check-time": of("Features and tuning", "duration", 5 * SECOND_MS, "Interval between downgrade status checks."),
   "bootstrap-defrag-threshold-megabytes": of("Features and tuning", "uint", 0, "Defragment at startup if at least this many megabytes can be freed; 0 disables it."),
   "nice": of("Features and tuning", "int", DEFAULT_NICENESS, "Process niceness, if permitted: -20 (highest priority) to 19; 0 leaves it unchanged."),
+  "io-threads": of("Features and tuning", "uint", 0, "Threads for the TCP and TLS of gRPC clients (Linux); they help with hundreds of busy connections and idle cores, but slow a lone client."),
   "max-learners": of("Features and tuning", "int", 1, "Maximum number of learners in the cluster."),
 
   "force-new-cluster": of("Unsafe", "boolean", false, "Force a new one-member cluster from the existing data."),

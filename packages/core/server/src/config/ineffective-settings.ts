@@ -14,7 +14,7 @@ import type { FlagName, SettingName } from "./flags.ts";
 const ownFlags: ReadonlySet<string> = new Set<FlagName>([
   ...(["auth-recheck-watches", "auth-token-sharing", "grpc-gateway-cert-auth"] as const),
   ...(["catch-up-log-bytes", "fast-failover", "redirect-when-isolated", "nice"] as const),
-  ...(["in-memory", "peer-dial-urls", "root-password-file"] as const),
+  ...(["in-memory", "io-threads", "peer-dial-urls", "root-password-file"] as const),
 ]);
 
 export function isOwnSetting(draft: SettingsDraft, name: string): boolean {

@@ -111,6 +111,8 @@ export interface ServerConfig {
   readonly grpcKeepaliveMinTimeMs: number;
   readonly grpcKeepaliveIntervalMs: number;
   readonly grpcKeepaliveTimeoutMs: number;
+  /** The number of I/O threads, or 0 for none. */
+  readonly ioThreads: number;
   readonly socketReusePort: boolean;
   readonly socketReuseAddress: boolean;
   readonly enableGrpcGateway: boolean;
@@ -240,6 +242,7 @@ export function toServerConfig(
     grpcKeepaliveMinTimeMs: settings["grpc-keepalive-min-time"],
     grpcKeepaliveIntervalMs: settings["grpc-keepalive-interval"],
     grpcKeepaliveTimeoutMs: settings["grpc-keepalive-timeout"],
+    ioThreads: settings["io-threads"],
     socketReusePort: settings["socket-reuse-port"],
     socketReuseAddress: settings["socket-reuse-address"],
     enableGrpcGateway: settings["enable-grpc-gateway"],

@@ -22,7 +22,7 @@ export function windowsRejection(settings: Settings): string | null {
       return `--${flag}: Unix sockets are not supported on Windows (${url.text})`;
     }
   }
-  for (const flag of ["socket-reuse-port", "memory-mlock"] as const) {
+  for (const flag of ["socket-reuse-port", "memory-mlock", "io-threads"] as const) {
     if (settings[flag]) return `--${flag} is not supported on Windows`;
   }
   return null;

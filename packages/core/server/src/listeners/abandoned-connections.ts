@@ -4,7 +4,7 @@
  * only after the preceding bytes have been read.
  */
 
-import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { setSuspendAwareTimeout, type Timers } from "@kvorum/base";
 
 /** How long to wait for more input if TCP flow control had stopped the client. */
@@ -23,7 +23,7 @@ export class AbandonedConnections {
   }
 
   /** Closes the socket if its client has left. Otherwise calls `serve`, with the input unread. */
-  check(socket: Socket, serve: () => void): void {
+  check(socket: Duplex, serve: () => void): void {
     if (socket.readableLength === 0) serve();
     else if (socket.readableLength < socket.readableHighWaterMark)
       void this.#readAhead(socket, 0, serve);
@@ -33,7 +33,7 @@ export class AbandonedConnections {
       );
   }
 
-  async #readAhead(socket: Socket, quietMs: number, serve: () => void): Promise<void> {
+  async #readAhead(socket: Duplex, quietMs: number, serve: () => void): Promise<void> {
     const chunks: Buffer[] = [];
     let bytes = 0;
     const read = (): void => {

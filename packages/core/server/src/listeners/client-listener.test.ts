@@ -83,7 +83,8 @@ test("a burst of connections is accepted in a few iterations, up to the limit", 
   assert.ok(acceptingIterations <= 10, `${acceptingIterations} iterations`);
   await overLimit;
   assert.equal(accepted.callCount(), clientsCount);
-  for (const call of accepted.calls) assert.equal(call.arguments[1].remoteAddress, "127.0.0.1");
+  for (const call of accepted.calls)
+    assert.equal((call.arguments[1] as Socket).remoteAddress, "127.0.0.1");
 });
 
 test("an HTTP/1.1 request has small read buffers, and a rejected body is not kept in them", async (t) => {

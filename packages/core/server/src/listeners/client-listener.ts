@@ -12,7 +12,7 @@
 
 import type { Server as HttpServer } from "node:http";
 import net from "node:net";
-import type { TLSSocket } from "node:tls";
+import type { Duplex } from "node:stream";
 import { type Clock, Scheduler, type Timers } from "@kvorum/base";
 import { setReadableHighWaterMark } from "@kvorum/base/node-internals";
 import { type Http2Server, sniffProtocol, systemClock, unreferencedTimers } from "@kvorum/http2";
@@ -20,12 +20,14 @@ import { listening, listenTcp, type TcpAddress } from "@kvorum/net";
 import { bindSharedPort } from "../process/c-library.ts";
 import { ConnectionStarts } from "../tls/connection-starts.ts";
 import type { ServerSide } from "../tls/server-side.ts";
-import { TlsTerminator } from "../tls/terminator.ts";
+import { type SecureSocket, TlsTerminator } from "../tls/terminator.ts";
 import { AbandonedConnections } from "./abandoned-connections.ts";
 import { drainBacklog } from "./backlog.ts";
 import { HeldConnections } from "./held-connections.ts";
 import { removeStaleSocket } from "./stale-socket.ts";
 import { peek, respondToProbe } from "./startup-probes.ts";
+import type { IoThreads } from "./threads/io-threads.ts";
+import { ThreadSocket } from "./threads/thread-socket.ts";
 
 /** The readable high-water mark of an HTTP/1.1 connection. */
 export const READ_BUFFER_BYTES = 64 << 10;
@@ -88,6 +90,8 @@ export interface ClientListenerOptions {
   readonly isPortShared?: boolean;
   /** A queue, shared with other listeners, for connections that arrive before `serve`. */
   readonly held?: HeldConnections;
+  /** Take over the TCP and TLS of HTTP/2 connections. */
+  readonly threads?: IoThreads | null;
   /** Defaults to the system timers. */
   readonly timers?: Timers;
   readonly clock?: Clock;
@@ -107,6 +111,7 @@ export class ClientListener {
   readonly #servesPlain: boolean;
   readonly #timers: Timers;
   readonly #isPortShared: boolean;
+  readonly #threads: IoThreads | null;
   #servers: ProtocolServers | null = null;
   #terminator: TlsTerminator | null = null;
   /**
@@ -118,14 +123,14 @@ export class ClientListener {
   #connectionsCount = 0;
   /** The listening sockets. */
   #bound: readonly net.Server[] = [];
-  readonly #undecided = new Set<net.Socket>();
+  readonly #undecided = new Set<Duplex>();
   /** Connections accepted before the member was ready. */
   readonly #held: HeldConnections;
   /** Set by `serveProbes`. */
   #probes: { readonly terminator: TlsTerminator | null } | null = null;
   #probeDetails = "";
   /** For each held connection that is checked for a probe, the function that starts serving it. */
-  readonly #peeked = new WeakMap<net.Socket, () => void>();
+  readonly #peeked = new WeakMap<Duplex, () => void>();
 
   constructor(options: ClientListenerOptions) {
     this.address = options.address;
@@ -138,6 +143,7 @@ export class ClientListener {
       batchSize: FIRST_REQUESTS_BATCH,
       keepsOrder: true,
     });
+    this.#threads = options.threads ?? null;
     this.#isPortShared = options.isPortShared ?? false;
     this.#held =
       options.held ??
@@ -192,6 +198,7 @@ export class ClientListener {
           ...(servers.http === null ? [] : ["http/1.1"]),
         ],
         onSecure: (socket) => this.#takeSecure(socket),
+        threads: this.#threads,
       });
     }
     const abandoned = new AbandonedConnections(this.#timers);
@@ -202,7 +209,7 @@ export class ClientListener {
         forget();
         socket.off("close", forget);
         const resume = this.#peeked.get(socket);
-        if (resume === undefined) this.#take(socket);
+        if (resume === undefined) this.#take(socket as net.Socket);
         else resume();
       });
     });
@@ -222,12 +229,22 @@ export class ClientListener {
         // A client that offers both protocols is not a gRPC client, and may be a probe.
         protocols: ["http/1.1", "h2"],
         onSecure: (socket) => {
-          if (this.#servers === null) this.#holdUnlessProbe(socket, true);
-          else this.#takeSecure(socket);
+          if (this.#servers !== null) this.#takeSecure(socket);
+          else if (socket instanceof ThreadSocket) this.#holdHttp2(socket);
+          else this.#holdUnlessProbe(socket, true);
         },
+        threads: this.#threads,
       });
     this.#probes = { terminator };
-    for (const socket of this.#held.of(this)) this.#holdUnlessProbe(socket, false);
+    for (const socket of this.#held.of(this)) this.#holdUnlessProbe(socket as net.Socket, false);
+  }
+
+  #holdHttp2(socket: ThreadSocket): void {
+    this.#held.add(this, socket);
+    // Fill the socket's buffer, which reveals whether the client leaves.
+    socket.read(0);
+    const start = (): void => this.#takeSecure(socket);
+    this.#peeked.set(socket, () => this.#firstRequests.run({ start }));
   }
 
   #holdUnlessProbe(socket: net.Socket, isDecrypted: boolean): void {
@@ -289,14 +306,22 @@ export class ClientListener {
     const { http2, http } = this.#servers!;
     const terminator = this.#terminator;
     if (!this.#servesPlain && terminator !== null) terminator.accept(socket);
-    else if (terminator === null && http === null && http2 !== null) http2.accept(socket, null);
+    else if (terminator === null && http === null && http2 !== null) this.#takeHttp2(socket);
     else this.#sniff(socket, terminator);
   }
 
+  #takeHttp2(socket: net.Socket): void {
+    // An established TLS session cannot move to another thread.
+    const moved = "encrypted" in socket ? null : this.#threads?.movePlain(socket);
+    this.#servers!.http2!.accept(moved ?? socket, null);
+  }
+
   /** Dispatches a connection after its TLS handshake. */
-  #takeSecure(socket: TLSSocket): void {
+  #takeSecure(socket: SecureSocket): void {
     const { http, http2 } = this.#servers!;
-    if (http2 !== null && (http === null || socket.alpnProtocol === "h2")) {
+    if (socket instanceof ThreadSocket) {
+      http2!.accept(socket, null);
+    } else if (http2 !== null && (http === null || socket.alpnProtocol === "h2")) {
       http2.accept(socket, null);
     } else if (http !== null && (http2 === null || socket.alpnProtocol === "http/1.1")) {
       http.emit("connection", socket);
@@ -343,7 +368,7 @@ export class ClientListener {
         done();
         if (socket.destroyed) return;
         if (protocol === "http2" && http2 !== null) {
-          http2.accept(socket, null);
+          this.#takeHttp2(socket);
         } else if (protocol === "http1" && http !== null) {
           http.emit("connection", socket);
           socket.resume();

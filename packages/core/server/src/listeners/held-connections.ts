@@ -5,21 +5,21 @@
  * connection is closed, because its client has most likely disconnected.
  */
 
-import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import type { Scheduler } from "@kvorum/base";
 
 export class HeldConnections {
   readonly #maxCount: number;
   readonly #scheduler: Scheduler;
   /** The listener of each connection, oldest first. */
-  readonly #owners = new Map<Socket, object>();
+  readonly #owners = new Map<Duplex, object>();
 
   constructor(options: { readonly maxCount: number; readonly scheduler: Scheduler }) {
     this.#maxCount = options.maxCount;
     this.#scheduler = options.scheduler;
   }
 
-  add(owner: object, socket: Socket): void {
+  add(owner: object, socket: Duplex): void {
     this.#owners.set(socket, owner);
     if (this.#owners.size <= this.#maxCount) return;
     const [oldest] = this.#owners.keys();
@@ -28,16 +28,16 @@ export class HeldConnections {
   }
 
   /** Returns the connections held for `owner`. */
-  of(owner: object): Socket[] {
+  of(owner: object): Duplex[] {
     return [...this.#owners.keys()].filter((socket) => this.#owners.get(socket) === owner);
   }
 
-  delete(socket: Socket): void {
+  delete(socket: Duplex): void {
     this.#owners.delete(socket);
   }
 
   /** Passes the connections held for `owner` to `take`, oldest first. The work is time-sliced. */
-  release(owner: object, take: (socket: Socket) => void): void {
+  release(owner: object, take: (socket: Duplex) => void): void {
     const entries = this.#owners.entries();
     this.#scheduler.run("connections", () => {
       const { done, value } = entries.next();

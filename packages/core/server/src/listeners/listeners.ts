@@ -16,6 +16,7 @@ import {
   type ListenAddress,
 } from "./client-listener.ts";
 import { HeldConnections } from "./held-connections.ts";
+import type { IoThreads } from "./threads/io-threads.ts";
 
 const MAX_PORT = 65_535;
 /**
@@ -44,15 +45,17 @@ export function createListeners(
   config: ServerConfig,
   tls: Pick<MemberTls, "client" | "peer">,
   maxConnections: number,
+  threads: IoThreads | null = null,
 ): Listeners {
   const isPortShared = config.socketReusePort;
   const maxCount = Math.min(MAX_HELD, Math.ceil(maxConnections / 2));
   const scheduler = Scheduler.of({ clock: systemClock, timers: unreferencedTimers });
   const held = new HeldConnections({ maxCount, scheduler });
+  const limits = { maxConnections, isPortShared, held };
   const listen = (urls: readonly ServerUrl[], side: ServerSide | null): OfUrls =>
-    listenersOf(urls, side, { maxConnections, isPortShared, held });
+    listenersOf(urls, side, limits);
   const peer = listen(config.listenPeerUrls, tls.peer);
-  const client = listen(config.listenClientUrls, tls.client);
+  const client = listenersOf(config.listenClientUrls, tls.client, { ...limits, threads });
   const clientHttp = listen(config.listenClientHttpUrls, tls.client);
   const metrics = listen(config.listenMetricsUrls, tls.client);
   return {
@@ -75,7 +78,7 @@ interface OfUrls {
 export function listenersOf(
   urls: readonly ServerUrl[],
   side: ServerSide | null,
-  limits: Pick<ClientListenerOptions, "maxConnections" | "isPortShared" | "held">,
+  limits: Pick<ClientListenerOptions, "maxConnections" | "isPortShared" | "held" | "threads">,
 ): OfUrls {
   const groups = new Map<string, ServerUrl[]>();
   for (const [index, url] of urls.entries()) {

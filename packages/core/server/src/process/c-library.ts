@@ -1,6 +1,6 @@
 /**
  * C library calls that Node.js does not expose: locking and releasing memory, scheduler time
- * slices, exiting, shared ports, accepting connections and measuring send queues.
+ * slices, exiting, shared ports, accepting and duplicating connections, and measuring send queues.
  */
 
 import { readFileSync } from "node:fs";
@@ -149,6 +149,18 @@ const IPV6_V6ONLY = 26;
 export function connectionAcceptor(): (listener: number) => number {
   const accept = new Library("accept4").call("int accept4(int, void *, void *, int)");
   return (listener) => accept(listener, null, null, SOCKET_FLAGS);
+}
+
+const F_DUPFD_CLOEXEC = 1030;
+
+/**
+ * Returns a function that duplicates a descriptor, or returns -1 if it cannot. Child processes do
+ * not inherit the duplicate.
+ * @throws SystemCallError
+ */
+export function descriptorDuplicator(): (descriptor: number) => number {
+  const control = new Library("fcntl").call("int fcntl(int, int, long)");
+  return (descriptor) => control(descriptor, F_DUPFD_CLOEXEC, 3);
 }
 
 const SIOCOUTQ = 0x5411;

@@ -16,7 +16,13 @@ import {
   writeCaseFiles,
 } from "@kvorum/net/testing";
 import { peerDialing } from "./peer-dialing.ts";
-import { anyProtocol, noFiles, openSite } from "./testing/tls-fixture.ts";
+import {
+  anyProtocol,
+  noFiles,
+  openSite,
+  requestFor,
+  testInBothModes,
+} from "./testing/tls-fixture.ts";
 
 const cases = buildMatrix();
 
@@ -28,7 +34,7 @@ function rejected(error: unknown): false {
 }
 
 for (const name of ["client", "peer"] as const) {
-  test(`the ${name} port agrees with Go`, (t) =>
+  (name === "client" ? testInBothModes : test)(`the ${name} port agrees with Go`, (t) =>
     assertVerdicts(
       cases,
       (one) => kvorumAccepts(one, name),
@@ -36,11 +42,12 @@ for (const name of ["client", "peer"] as const) {
         const { caFile: trustedCaFile, ...paths } = writeCaseFiles(t, one.files);
         const files = { ...paths, trustedCaFile };
         return openSite(t, { name, files }).then(
-          ({ port }) => listenerAccepts(port, one.files),
+          ({ port }) => listenerAccepts(port, one.files, requestFor(port)),
           rejected,
         );
       },
-    ));
+    ),
+  );
 }
 
 test("the peer dialer agrees with Go", (t) =>

@@ -33,6 +33,8 @@ export interface ConnectionStartsOptions {
 
 export class ConnectionStarts {
   readonly queue: CallerQueue<ConnectionStart>;
+  /** While this returns true, no connection starts. Call `resume` afterwards. */
+  isBlocked = (): boolean => false;
   readonly #loop: EventLoop;
   readonly #scheduler: Scheduler;
   readonly #options: ConnectionStartsOptions;
@@ -50,6 +52,11 @@ export class ConnectionStarts {
   /** Starts the connection synchronously or in a later event-loop iteration, unless it is dropped. */
   run(connection: ConnectionStart): void {
     this.queue.push(connection);
+    this.resume();
+  }
+
+  resume(): void {
+    if (this.queue.length === 0 || this.isBlocked()) return;
     this.#scheduler.run("connections", this.#startBatch);
   }
 
@@ -74,7 +81,7 @@ export class ConnectionStarts {
     nextTick(() => {
       tickStartMs = clock.monotonicMs();
     });
-    for (; count < batchSize; count++) {
+    for (; count < batchSize && !this.isBlocked(); count++) {
       const connection = this.queue.take();
       if (connection === null) break;
       connection.start();
@@ -84,6 +91,6 @@ export class ConnectionStarts {
     });
     this.#lastCount = count;
     this.#scheduler.charge(count * Math.max(minCostMs, this.#costMs));
-    return this.queue.length > 0;
+    return this.queue.length > 0 && !this.isBlocked();
   };
 }

@@ -18,7 +18,9 @@ import {
   anyProtocol,
   noFiles,
   openSite,
+  requestFor,
   temporaryDirectory,
+  testInBothModes,
   tlsTime,
   writePair,
 } from "./testing/tls-fixture.ts";
@@ -46,9 +48,10 @@ async function prepare(t: TestContext, name: "client" | "peer") {
   const site = await openSite(t, { name, files, extensionRules });
   const open = async ({ cert, key }: Issued): Promise<TLSSocket> => {
     const target = { host: "127.0.0.1", port: site.port };
-    const socket = connect({ ...target, cert, key, rejectUnauthorized: false });
+    const { request, ...alpn } = requestFor(site.port);
+    const socket = connect({ ...target, ...alpn, cert, key, rejectUnauthorized: false });
     t.after(() => socket.destroy());
-    socket.on("error", () => {}).write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+    socket.on("error", () => {}).write(request);
     await once(socket, "data");
     return socket;
   };
@@ -65,48 +68,57 @@ async function prepare(t: TestContext, name: "client" | "peer") {
 }
 
 for (const name of ["client", "peer"] as const) {
-  test(`a revocation closes only the affected connections of the ${name} port`, async (t) => {
-    const { site, files, open, pollUntil, closures } = await prepare(t, name);
-    const sockets = await Promise.all([revoked, revoked, foreign, kept].map(open));
-    // An expired certificate keeps its connection.
-    site.time.wallStartMs += 100 * 365 * 86_400_000;
-    writeFileSync(files.crlFile, await ours.revoke([revoked], "pem"));
-    await pollUntil(() => sockets[0]!.closed && sockets[1]!.closed);
-    assert.deepEqual(closures(), ["revoked 2"]);
-    // The CA file applies although the CRL is unusable, which closes nothing.
-    rmSync(files.crlFile);
-    writeFileSync(files.trustedCaFile, ours.cert);
-    await pollUntil(() => sockets[2]!.closed);
-    await site.side.connections.verifyAgain();
-    assert.deepEqual(closures(), ["revoked 2", "foreign 1"]);
-  });
+  (name === "client" ? testInBothModes : test)(
+    `a revocation closes only the affected connections of the ${name} port`,
+    async (t) => {
+      const { site, files, open, pollUntil, closures } = await prepare(t, name);
+      const sockets = await Promise.all([revoked, revoked, foreign, kept].map(open));
+      // An expired certificate keeps its connection.
+      site.time.wallStartMs += 100 * 365 * 86_400_000;
+      writeFileSync(files.crlFile, await ours.revoke([revoked], "pem"));
+      await pollUntil(() => sockets[0]!.closed && sockets[1]!.closed);
+      assert.deepEqual(closures(), ["revoked 2"]);
+      // The CA file applies although the CRL is unusable, which closes nothing.
+      rmSync(files.crlFile);
+      writeFileSync(files.trustedCaFile, ours.cert);
+      await pollUntil(() => sockets[2]!.closed);
+      await site.side.connections.verifyAgain();
+      assert.deepEqual(closures(), ["revoked 2", "foreign 1"]);
+    },
+  );
 }
 
-test("an extension's rule closes connections at the next poll, and rejects new ones", async (t) => {
-  const { site, open, pollUntil, closures, reject } = await prepare(t, "client");
-  const [first, second] = await Promise.all([revoked, foreign, kept].map(open));
-  for (const [name, socket] of [
-    ["revoked", first],
-    ["foreign", second],
-  ] as const) {
-    reject(name);
-    await pollUntil(() => socket!.closed);
-  }
-  assert.deepEqual(closures(), ["revoked 1", "foreign 1"]);
-  await assert.rejects(open(foreign));
-  assert.equal(site.lines.at(-1)!["error"], "revoked by a rule");
-});
+testInBothModes(
+  "an extension's rule closes connections at the next poll, and rejects new ones",
+  async (t) => {
+    const { site, open, pollUntil, closures, reject } = await prepare(t, "client");
+    const [first, second] = await Promise.all([revoked, foreign, kept].map(open));
+    for (const [name, socket] of [
+      ["revoked", first],
+      ["foreign", second],
+    ] as const) {
+      reject(name);
+      await pollUntil(() => socket!.closed);
+    }
+    assert.deepEqual(closures(), ["revoked 1", "foreign 1"]);
+    await assert.rejects(open(foreign));
+    assert.equal(site.lines.at(-1)!["error"], "revoked by a rule");
+  },
+);
 
-test("a recheck applies a rule immediately, together with the current CA file", async (t) => {
-  const { files, open, closures, extensionRules, reject } = await prepare(t, "client");
-  writeFileSync(files.trustedCaFile, ours.cert);
-  await extensionRules.recheck();
-  writeFileSync(files.trustedCaFile, `${theirs.cert}\n${ours.cert}`);
-  await Promise.all([revoked, foreign].map(open));
-  reject("revoked");
-  await extensionRules.recheck();
-  assert.deepEqual(closures(), ["revoked 1"]);
-});
+testInBothModes(
+  "a recheck applies a rule immediately, together with the current CA file",
+  async (t) => {
+    const { files, open, closures, extensionRules, reject } = await prepare(t, "client");
+    writeFileSync(files.trustedCaFile, ours.cert);
+    await extensionRules.recheck();
+    writeFileSync(files.trustedCaFile, `${theirs.cert}\n${ours.cert}`);
+    await Promise.all([revoked, foreign].map(open));
+    reject("revoked");
+    await extensionRules.recheck();
+    assert.deepEqual(closures(), ["revoked 1"]);
+  },
+);
 
 test("an extension's rule applies to dialed peers", async (t) => {
   const { site, reject } = await prepare(t, "peer");
@@ -120,7 +132,7 @@ test("an extension's rule applies to dialed peers", async (t) => {
   assert.ok(socket.destroyed);
 });
 
-test("the CRL applies to open connections while the CA file is unusable", async (t) => {
+testInBothModes("the CRL applies to open connections while the CA file is unusable", async (t) => {
   const { site, files, open, pollUntil, closures } = await prepare(t, "client");
   const [socket] = await Promise.all([revoked, kept].map(open));
   writeFileSync(files.trustedCaFile, "");

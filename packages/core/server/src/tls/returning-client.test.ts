@@ -4,9 +4,15 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import type { TestContext } from "node:test";
 import { Authority } from "./testing/authority.ts";
-import { openSite, temporaryDirectory, visit, writePair } from "./testing/tls-fixture.ts";
+import {
+  openSite,
+  temporaryDirectory,
+  testInBothModes,
+  visit,
+  writePair,
+} from "./testing/tls-fixture.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -33,34 +39,40 @@ async function setUp(t: TestContext) {
   return { ca, client, files, time, assertRejected };
 }
 
-test("a returning client is rejected once its certificate has expired", async (t) => {
+testInBothModes("a returning client is rejected once its certificate has expired", async (t) => {
   const { time, assertRejected } = await setUp(t);
   time.wallStartMs += 2 * HOUR_MS;
   await assertRejected(/has expired/);
 });
 
-test("a returning client is rejected once its certificate is revoked", async (t) => {
+testInBothModes("a returning client is rejected once its certificate is revoked", async (t) => {
   const { ca, client, files, assertRejected } = await setUp(t);
   writeFileSync(files.crlFile, await ca.revoke([client], "der"));
   await assertRejected(/revoked/);
 });
 
-test("a returning client is rejected once its CA is replaced by one of the same name", async (t) => {
-  const { files, assertRejected } = await setUp(t);
-  writeFileSync(files.trustedCaFile, `${(await Authority.create("ca")).cert}\n`);
-  await assertRejected(/signature verification failure/);
-});
+testInBothModes(
+  "a returning client is rejected once its CA is replaced by one of the same name",
+  async (t) => {
+    const { files, assertRejected } = await setUp(t);
+    writeFileSync(files.trustedCaFile, `${(await Authority.create("ca")).cert}\n`);
+    await assertRejected(/signature verification failure/);
+  },
+);
 
-test("a name that is not allowed is rejected on each connection", async (t) => {
+testInBothModes("a name that is not allowed is rejected on each connection", async (t) => {
   const { ca, assertRejected } = await setUp(t);
   const other = await ca.issue({ commonName: "other" });
   for (let i = 0; i < 2; i++) await assertRejected(/authentication failed/, other);
 });
 
-test("an accepted certificate with a changed signature is rejected on each connection", async (t) => {
-  const { client, assertRejected } = await setUp(t);
-  const der = Buffer.from(new X509Certificate(client.cert).raw);
-  der[der.length - 1]! ^= 1;
-  const changed = { ...client, cert: new X509Certificate(der).toString() };
-  for (let i = 0; i < 2; i++) await assertRejected(/signature verification failure/, changed);
-});
+testInBothModes(
+  "an accepted certificate with a changed signature is rejected on each connection",
+  async (t) => {
+    const { client, assertRejected } = await setUp(t);
+    const der = Buffer.from(new X509Certificate(client.cert).raw);
+    der[der.length - 1]! ^= 1;
+    const changed = { ...client, cert: new X509Certificate(der).toString() };
+    for (let i = 0; i < 2; i++) await assertRejected(/signature verification failure/, changed);
+  },
+);

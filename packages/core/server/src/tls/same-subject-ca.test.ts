@@ -11,6 +11,7 @@ import {
   openSite,
   type TlsSite,
   temporaryDirectory,
+  testInBothModes,
   visit,
   writePair,
 } from "./testing/tls-fixture.ts";
@@ -42,40 +43,46 @@ async function site(t: TestContext, pair: Issued = server): Promise<TlsSite> {
 
 const served = /\r\n\r\nsecure$/;
 
-test("a client is accepted and identified by its common name", async (t) => {
+testInBothModes("a client is accepted and identified by its common name", async (t) => {
   const { port, served: clients } = await site(t);
   assert.match((await visit(port, await issue())).response, served);
   assert.deepEqual(clients, [NAME]);
 });
 
-test("a client is rejected if its certificate is invalid or signed by another CA with the same subject", async (t) => {
-  const { port, served: clients, lines } = await site(t);
-  const past = {
-    notBefore: new Date(Date.now() - 2 * HOUR_MS),
-    notAfter: new Date(Date.now() - HOUR_MS),
-  };
-  const wrong: readonly Issued[] = [
-    await issue({}, stranger),
-    await issue(past),
-    await issue({ usages: ["serverAuth"] }),
-  ];
-  for (const [index, { cert, key }] of wrong.entries()) {
-    assert.doesNotMatch((await visit(port, { cert, key })).response, served, `client ${index}`);
-    await until(() => lines.length > index);
-  }
-  assert.doesNotMatch((await visit(port)).response, served, "a client without a certificate");
-  assert.deepEqual(clients, []);
-  assert.match(
-    lines[0]!.error!,
-    /^tls: failed to verify certificate: x509: certificate signed by unknown authority/,
-  );
-});
+testInBothModes(
+  "a client is rejected if its certificate is invalid or signed by another CA with the same subject",
+  async (t) => {
+    const { port, served: clients, lines } = await site(t);
+    const past = {
+      notBefore: new Date(Date.now() - 2 * HOUR_MS),
+      notAfter: new Date(Date.now() - HOUR_MS),
+    };
+    const wrong: readonly Issued[] = [
+      await issue({}, stranger),
+      await issue(past),
+      await issue({ usages: ["serverAuth"] }),
+    ];
+    for (const [index, { cert, key }] of wrong.entries()) {
+      assert.doesNotMatch((await visit(port, { cert, key })).response, served, `client ${index}`);
+      await until(() => lines.length > index);
+    }
+    assert.doesNotMatch((await visit(port)).response, served, "a client without a certificate");
+    assert.deepEqual(clients, []);
+    assert.match(
+      lines[0]!.error!,
+      /^tls: failed to verify certificate: x509: certificate signed by unknown authority/,
+    );
+  },
+);
 
-test("the first connection succeeds even if the member has an ordinary certificate", async (t) => {
-  const { port } = await site(t, await issue({ commonName: "m1" }));
-  const client = await issue();
-  assert.match((await visit(port, client)).response, served);
-});
+testInBothModes(
+  "the first connection succeeds even if the member has an ordinary certificate",
+  async (t) => {
+    const { port } = await site(t, await issue({ commonName: "m1" }));
+    const client = await issue();
+    assert.match((await visit(port, client)).response, served);
+  },
+);
 
 /** Returns "ok", or the error code if the connection fails. */
 function dial(port: number, options: TlsSettings): Promise<string> {

@@ -17,6 +17,7 @@ import {
   CertificateError,
   type Chain,
   memoizeLast,
+  type PeerSocket,
   pemCertificates,
   secureContextOptions,
   servingLimitation,
@@ -217,10 +218,10 @@ export class ServerSide {
    * Verifies the client's certificate chain against the current CAs, and returns the chain.
    * @throws CertificateError, IdentityRejected, TlsInputError
    */
-  verifyClient(socket: TLSSocket): Chain {
+  verifyClient(peer: PeerSocket): Chain {
     return withTlsPrefix(() => {
       const { trusted } = this.#load();
-      const chain = verifyPeer(socket, { trusted, role: "client", nowMs: this.clock.wallMs() });
+      const chain = verifyPeer(peer, { trusted, role: "client", nowMs: this.clock.wallMs() });
       if (chain === null) throw new IdentityRejected(NO_CERTIFICATE);
       return chain;
     });

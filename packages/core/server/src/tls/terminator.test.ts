@@ -13,6 +13,7 @@ import {
   MAX_HANDSHAKES_PER_ADDRESS,
   openSite,
   temporaryDirectory,
+  testInBothModes,
   visit,
   writePair,
 } from "./testing/tls-fixture.ts";
@@ -43,81 +44,93 @@ function prepare(t: Parameters<typeof temporaryDirectory>[0]): Prepared {
 const ok = /\r\n\r\nsecure$/;
 const clientHello = Buffer.from([0x16, 0x03, 0x01, 0x02, 0x00]);
 
-test("a listener serves HTTP/1.1, HTTP/2 and clients without ALPN on one secure port", async (t) => {
-  const site = await openSite(t, { files: prepare(t).pair });
-  for (const ALPNProtocols of [["http/1.1"], undefined]) {
-    const { response } = await visit(
-      site.port,
-      ALPNProtocols === undefined ? {} : { ALPNProtocols },
-    );
-    assert.match(response, ok);
-  }
-  const h2 = await visit(site.port, {
-    ALPNProtocols: ["h2", "http/1.1"],
-    request: "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
-  });
-  assert.equal(h2.alpn, "h2");
-  // The server's SETTINGS frame.
-  assert.equal(h2.response.charCodeAt(3), 4);
-  const prior = await visit(site.port, {
-    request: Buffer.concat([
-      Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
-      // An empty SETTINGS frame, then an invalid one that makes the server close the connection.
-      Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]),
-      Buffer.from([0, 0, 1, 4, 0, 0, 0, 0, 0, 0]),
-    ]),
-  });
-  assert.equal(prior.alpn, false);
-  assert.equal(prior.response.charCodeAt(3), 4);
-});
+testInBothModes(
+  "a listener serves HTTP/1.1, HTTP/2 and clients without ALPN on one secure port",
+  async (t) => {
+    const site = await openSite(t, { files: prepare(t).pair });
+    for (const ALPNProtocols of [["http/1.1"], undefined]) {
+      const { response } = await visit(
+        site.port,
+        ALPNProtocols === undefined ? {} : { ALPNProtocols },
+      );
+      assert.match(response, ok);
+    }
+    const h2 = await visit(site.port, {
+      ALPNProtocols: ["h2", "http/1.1"],
+      request: "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
+    });
+    assert.equal(h2.alpn, "h2");
+    // The server's SETTINGS frame.
+    assert.equal(h2.response.charCodeAt(3), 4);
+    const prior = await visit(site.port, {
+      request: Buffer.concat([
+        Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
+        // An empty SETTINGS frame, then an invalid one that makes the server close the connection.
+        Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]),
+        Buffer.from([0, 0, 1, 4, 0, 0, 0, 0, 0, 0]),
+      ]),
+    });
+    assert.equal(prior.alpn, false);
+    assert.equal(prior.response.charCodeAt(3), 4);
+  },
+);
 
-test("a listener with both http and https URLs serves plaintext and TLS connections", async (t) => {
-  const site = await openSite(t, { files: prepare(t).pair, servesPlain: true });
-  assert.match((await visit(site.port)).response, ok);
-  const plain = connectPlain(site.port, "127.0.0.1");
-  plain.write("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
-  let text = "";
-  for await (const chunk of plain) text += String(chunk);
-  assert.match(text, /\r\n\r\nplain$/);
-});
+testInBothModes(
+  "a listener with both http and https URLs serves plaintext and TLS connections",
+  async (t) => {
+    const site = await openSite(t, { files: prepare(t).pair, servesPlain: true });
+    assert.match((await visit(site.port)).response, ok);
+    const plain = connectPlain(site.port, "127.0.0.1");
+    plain.write("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
+    let text = "";
+    for await (const chunk of plain) text += String(chunk);
+    assert.match(text, /\r\n\r\nplain$/);
+  },
+);
 
-test("a plaintext request on a TLS port is logged and dropped without a response", async (t) => {
-  const site = await openSite(t, { files: prepare(t).pair });
-  const plain = connectPlain(site.port, "127.0.0.1");
-  plain.write("GET /health HTTP/1.1\r\nHost: x\r\n\r\n");
-  let bytes = 0;
-  plain.on("data", (chunk: Buffer) => {
-    bytes += chunk.length;
-  });
-  plain.on("error", () => {});
-  await closed(plain);
-  assert.equal(bytes, 0);
-  await until(() => site.lines.length > 0);
-  assert.equal(site.lines[0]!.msg, "rejected connection on client endpoint");
-  assert.equal(site.lines[0]!.error, "tls: first record does not look like a TLS handshake");
-  assert.match(String(site.lines[0]!["remote-addr"]), /^127\.0\.0\.1:\d+$/);
-});
+testInBothModes(
+  "a plaintext request on a TLS port is logged and dropped without a response",
+  async (t) => {
+    const site = await openSite(t, { files: prepare(t).pair });
+    const plain = connectPlain(site.port, "127.0.0.1");
+    plain.write("GET /health HTTP/1.1\r\nHost: x\r\n\r\n");
+    let bytes = 0;
+    plain.on("data", (chunk: Buffer) => {
+      bytes += chunk.length;
+    });
+    plain.on("error", () => {});
+    await closed(plain);
+    assert.equal(bytes, 0);
+    await until(() => site.lines.length > 0);
+    assert.equal(site.lines[0]!.msg, "rejected connection on client endpoint");
+    assert.equal(site.lines[0]!.error, "tls: first record does not look like a TLS handshake");
+    assert.match(String(site.lines[0]!["remote-addr"]), /^127\.0\.0\.1:\d+$/);
+  },
+);
 
-test("a client certificate is requested if and only if a trusted CA is configured", async (t) => {
-  const { pair, caFile } = prepare(t);
-  const open = await openSite(t, { files: pair });
-  assert.match((await visit(open.port, { cert: client.cert, key: client.key })).response, ok);
-  assert.deepEqual(open.served, ["-"]);
-  const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile } });
-  assert.match((await visit(site.port, { cert: client.cert, key: client.key })).response, ok);
-  assert.deepEqual(site.served, ["client"]);
-  for (const version of ["TLSv1.2", "TLSv1.3"] as const) {
-    const { response } = await visit(site.port, { minVersion: version, maxVersion: version });
-    assert.match(response, /^ERR_SSL_.*ALERT/, version);
-  }
-  await until(() => site.lines.length === 2);
-  for (const { error } of site.lines) {
-    assert.equal(error, "tls: client didn't provide a certificate");
-  }
-  assert.equal(site.side.handshakes.size, 0);
-});
+testInBothModes(
+  "a client certificate is requested if and only if a trusted CA is configured",
+  async (t) => {
+    const { pair, caFile } = prepare(t);
+    const open = await openSite(t, { files: pair });
+    assert.match((await visit(open.port, { cert: client.cert, key: client.key })).response, ok);
+    assert.deepEqual(open.served, ["-"]);
+    const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile } });
+    assert.match((await visit(site.port, { cert: client.cert, key: client.key })).response, ok);
+    assert.deepEqual(site.served, ["client"]);
+    for (const version of ["TLSv1.2", "TLSv1.3"] as const) {
+      const { response } = await visit(site.port, { minVersion: version, maxVersion: version });
+      assert.match(response, /^ERR_SSL_.*ALERT/, version);
+    }
+    await until(() => site.lines.length === 2);
+    for (const { error } of site.lines) {
+      assert.equal(error, "tls: client didn't provide a certificate");
+    }
+    assert.equal(site.side.handshakes.size, 0);
+  },
+);
 
-test("a CA added to the file is trusted from the next connection", async (t) => {
+testInBothModes("a CA added to the file is trusted from the next connection", async (t) => {
   const { pair, caFile } = prepare(t);
   const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile } });
   const other = await Authority.create("other");
@@ -129,7 +142,7 @@ test("a CA added to the file is trusted from the next connection", async (t) => 
   assert.deepEqual(site.served, ["new", "client"]);
 });
 
-test("untrusted or unusable client certificates are rejected", async (t) => {
+testInBothModes("untrusted or unusable client certificates are rejected", async (t) => {
   const { pair, caFile } = prepare(t);
   const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile } });
   const other = await Authority.create("other");
@@ -206,7 +219,7 @@ test("the connection is closed if name resolution times out", async (t) => {
   assert.deepEqual(site.served, []);
 });
 
-test("only unrevoked certificates with allowed names are accepted", async (t) => {
+testInBothModes("only unrevoked certificates with allowed names are accepted", async (t) => {
   const { directory, pair, caFile } = prepare(t);
   const crlFile = join(directory, "crl.der");
   const revoked = await authority.issue({ commonName: "client" });
@@ -227,7 +240,7 @@ test("only unrevoked certificates with allowed names are accepted", async (t) =>
   assert.match(site.lines[2]!.error!, /^open .*: no such file or directory$/);
 });
 
-test("a replaced certificate is used by the next handshake", async (t) => {
+testInBothModes("a replaced certificate is used by the next handshake", async (t) => {
   const { directory, pair } = prepare(t);
   const site = await openSite(t, { files: pair });
   const first = await visit(site.port);
@@ -251,7 +264,7 @@ test("a replaced certificate is used by the next handshake", async (t) => {
   assert.ok(readFileSync(pair.certFile, "utf8") === third.cert);
 });
 
-test("sessions are never resumed", async (t) => {
+testInBothModes("sessions are never resumed", async (t) => {
   const { pair, caFile } = prepare(t);
   const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile } });
   for (const version of ["TLSv1.2", "TLSv1.3"] as const) {
@@ -279,14 +292,14 @@ test("sessions are never resumed", async (t) => {
   }
 });
 
-test("TLS versions below the minimum are rejected", async (t) => {
+testInBothModes("TLS versions below the minimum are rejected", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair, protocol: { minVersion: "TLSv1.3" } });
   const { response } = await visit(site.port, { maxVersion: "TLSv1.2" });
   assert.match(response, /PROTOCOL_VERSION/);
   assert.match((await visit(site.port)).response, ok);
 });
 
-test("a slow handshake times out even if bytes keep arriving", async (t) => {
+testInBothModes("a slow handshake times out even if bytes keep arriving", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair });
   const slow = connectPlain(site.port, "127.0.0.1");
   slow.write(clientHello);
@@ -303,7 +316,7 @@ test("a slow handshake times out even if bytes keep arriving", async (t) => {
   assert.equal(site.side.handshakes.size, 0);
 });
 
-test("a port probe logs no warning", async (t) => {
+testInBothModes("a port probe logs no warning", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair });
   for (const bytes of [Buffer.alloc(0), clientHello]) {
     const socket = connectPlain(site.port, "127.0.0.1");
@@ -316,7 +329,7 @@ test("a port probe logs no warning", async (t) => {
   assert.deepEqual(site.lines, []);
 });
 
-test("slow handshakes from one address are evicted in favor of new ones", async (t) => {
+testInBothModes("slow handshakes from one address are evicted in favor of new ones", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair });
   const slow: Socket[] = [];
   for (let i = 0; i < MAX_HANDSHAKES_PER_ADDRESS; i++) {
@@ -339,7 +352,7 @@ test("slow handshakes from one address are evicted in favor of new ones", async 
   assert.equal(site.side.handshakes.size, slow.length - 1);
 });
 
-test("the listener survives random bytes instead of a handshake", async (t) => {
+testInBothModes("the listener survives random bytes instead of a handshake", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair });
   const seed = 7;
   const random = new SeededRandom(seed);
@@ -359,7 +372,7 @@ test("the listener survives random bytes instead of a handshake", async (t) => {
   assert.match((await visit(site.port)).response, ok, `seed ${seed}`);
 });
 
-test("close() aborts handshakes in progress", async (t) => {
+testInBothModes("close() aborts handshakes in progress", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair });
   const slow = connectPlain(site.port, "127.0.0.1");
   slow.on("error", () => {});
@@ -417,20 +430,23 @@ test("a peer that disconnects before receiving this member's certificate is not 
 });
 
 for (const name of ["client", "peer"] as const) {
-  test(`a queued ${name} handshake is dropped if its connection has been closed`, async (t) => {
-    const site = await openSite(t, { files: prepare(t).pair, name });
-    const { queue } = site.side.starts;
-    // Keep the scheduler from starting handshakes.
-    const run = t.mock.method(site.side.starts, "run", queue.push.bind(queue));
-    const socket = connectPlain(site.port, "127.0.0.1").on("error", () => {});
-    socket.end(clientHello).resume();
-    await until(() => {
-      queue.dropAbandoned();
-      return queue.droppedTotal === 1;
-    });
-    run.mock.restore();
-    await closed(socket);
-    assert.equal(queue.startedTotal, 0);
-    assert.match((await visit(site.port)).response, ok);
-  });
+  (name === "client" ? testInBothModes : test)(
+    `a queued ${name} handshake is dropped if its connection has been closed`,
+    async (t) => {
+      const site = await openSite(t, { files: prepare(t).pair, name });
+      const { queue } = site.side.starts;
+      // Keep the scheduler from starting handshakes.
+      const run = t.mock.method(site.side.starts, "run", queue.push.bind(queue));
+      const socket = connectPlain(site.port, "127.0.0.1").on("error", () => {});
+      socket.end(clientHello).resume();
+      await until(() => {
+        queue.dropAbandoned();
+        return queue.droppedTotal === 1;
+      });
+      run.mock.restore();
+      await closed(socket);
+      assert.equal(queue.startedTotal, 0);
+      assert.match((await visit(site.port)).response, ok);
+    },
+  );
 }

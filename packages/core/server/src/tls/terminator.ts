@@ -8,17 +8,13 @@
  */
 
 import type { Socket } from "node:net";
-import { createServer, type SecureContextOptions, type Server, type TLSSocket } from "node:tls";
+import type { SecureContextOptions, TLSSocket } from "node:tls";
 import { messageOf, type TimerHandle } from "@kvorum/base";
-import { hasReceivedEnd, rawSocketOf } from "@kvorum/base/node-internals";
-import {
-  authorizeClient,
-  type Certificate,
-  type Chain,
-  fatalAlertRecord,
-  formatIp,
-  serverTrafficSecret,
-} from "@kvorum/net";
+import { hasReceivedEnd } from "@kvorum/base/node-internals";
+import { authorizeClient, type Certificate, type Chain, formatIp } from "@kvorum/net";
+import type { IoThreads } from "../listeners/threads/io-threads.ts";
+import { ThreadSocket } from "../listeners/threads/thread-socket.ts";
+import { peekProtocols } from "./client-hello.ts";
 import {
   checkAddressByName,
   checkAllowedNames,
@@ -27,16 +23,21 @@ import {
   IdentityRejected,
   plainAddress,
 } from "./client-identity.ts";
+import { type FinishedHandshake, type HandshakeListener, Handshaker } from "./handshaker.ts";
 import { HANDSHAKE_TIMEOUT_MS, IDENTITY_TIMEOUT_MS, MAX_PENDING_IDENTITIES } from "./limits.ts";
-import { alertFor, handshakeErrorText } from "./rejection.ts";
+import { alertFor } from "./rejection.ts";
 import type { ServerSide } from "./server-side.ts";
+
+export type SecureSocket = TLSSocket | ThreadSocket;
 
 export interface TerminatorOptions {
   readonly side: ServerSide;
   /** ALPN protocols in order of preference. Clients without ALPN are served too. */
   readonly protocols: readonly string[];
   /** Receives the connections that passed every check. */
-  readonly onSecure: (socket: TLSSocket) => void;
+  readonly onSecure: (socket: SecureSocket) => void;
+  /** Take over the connections that negotiate HTTP/2. Every check still runs on this thread. */
+  readonly threads?: IoThreads | null;
 }
 
 /** The state of a connection until its handshake finishes. */
@@ -51,20 +52,20 @@ interface Handshake {
   timer: TimerHandle;
   /** The reason why the server closed the connection, or null if it has not closed it. */
   reason: string | null;
-  /** The TLS 1.3 traffic secret, used to encrypt an alert. Null before the key exchange. */
-  trafficSecret: Buffer | null;
 }
 
 export class TlsTerminator {
   readonly #options: TerminatorOptions;
   readonly #pending = new Map<Socket, Handshake>();
-  readonly #identities = new Set<TLSSocket>();
-  #server: Server | null = null;
-  #context: SecureContextOptions | null = null;
+  readonly #identities = new Set<SecureSocket>();
+  readonly #handshaker: Handshaker;
   #isClosed = false;
 
   constructor(options: TerminatorOptions) {
     this.#options = options;
+    const { protocols, side, threads } = options;
+    this.#handshaker = new Handshaker({ protocols, requestsCertificate: side.requiresCertificate });
+    threads?.throttle(side.starts);
   }
 
   /**
@@ -84,7 +85,6 @@ export class TlsTerminator {
       remoteAddress,
       remotePort,
       reason: null,
-      trafficSecret: null,
       timer: this.#limitTime(() => handshake),
     };
     raw.on("error", (error) => {
@@ -135,14 +135,39 @@ export class TlsTerminator {
   }
 
   #begin(handshake: Handshake): void {
+    const { threads = null, protocols } = this.#options;
+    if (threads === null) this.#run(handshake, null);
+    else {
+      peekProtocols(handshake.raw, (offered) => {
+        const isHttp2 = protocols.find((protocol) => offered.includes(protocol)) === "h2";
+        this.#run(handshake, isHttp2 ? threads : null);
+      });
+    }
+  }
+
+  #run(handshake: Handshake, threads: IoThreads | null): void {
+    const { side } = this.#options;
     const { raw } = handshake;
+    let context: SecureContextOptions;
     try {
-      this.#currentServer().emit("connection", raw);
+      context = side.context();
     } catch (error) {
       // The TLS files are unusable, perhaps because a certificate renewal is in progress. Only this
       // connection fails.
       handshake.reason = messageOf(error);
       raw.destroy();
+      return;
+    }
+    const listener: HandshakeListener<SecureSocket> = {
+      onFinish: (finished) => this.#secured(handshake, finished),
+      onFailure: (reason, serverName) => {
+        if (this.#finish(raw) === null) return;
+        this.#log(handshake, serverName, handshake.reason ?? reason, null);
+      },
+    };
+    const requestsCertificate = side.requiresCertificate;
+    if (threads?.moveTls(raw, { context, requestsCertificate, listener }) !== true) {
+      this.#handshaker.start(raw, context, listener);
     }
   }
 
@@ -156,34 +181,9 @@ export class TlsTerminator {
     for (const socket of this.#identities) socket.destroy();
   }
 
-  #currentServer(): Server {
-    const { side, protocols } = this.#options;
-    const context = side.context();
-    if (this.#server === null) {
-      this.#server = createServer({
-        ...context,
-        ALPNProtocols: [...protocols],
-        requestCert: side.requiresCertificate,
-        // `#secured` verifies the certificate, with Go's rules instead of OpenSSL's.
-        rejectUnauthorized: false,
-        // This is only an idle timeout. `#limitTime` enforces the deadline.
-        handshakeTimeout: 2 * HANDSHAKE_TIMEOUT_MS,
-      });
-      this.#server.on("tlsClientError", (error, socket) => this.#failed(error, socket));
-      this.#server.on("secureConnection", (socket) => this.#secured(socket));
-      if (side.requiresCertificate) {
-        this.#server.on("keylog", (line, socket) => this.#keepTrafficSecret(line, socket));
-      }
-    } else if (context !== this.#context) {
-      this.#server.setSecureContext(context);
-    }
-    this.#context = context;
-    return this.#server;
-  }
-
   /** Removes and returns a pending handshake; null if it was already removed. */
-  #finish(raw: Socket | null): Handshake | null {
-    const handshake = raw === null ? undefined : this.#pending.get(raw);
+  #finish(raw: Socket): Handshake | null {
+    const handshake = this.#pending.get(raw);
     if (handshake === undefined) return null;
     this.#pending.delete(handshake.raw);
     this.#options.side.handshakes.delete(handshake.raw);
@@ -191,55 +191,42 @@ export class TlsTerminator {
     return handshake;
   }
 
-  #failed(error: Error, socket: TLSSocket): void {
-    const handshake = this.#finish(rawSocketOf(socket));
-    socket.destroy();
-    if (handshake === null) return;
-    this.#log(handshake, serverNameOf(socket), handshake.reason ?? handshakeErrorText(error), null);
-  }
-
-  #keepTrafficSecret(line: Buffer, socket: TLSSocket): void {
-    const raw = rawSocketOf(socket);
-    const handshake = raw === null ? undefined : this.#pending.get(raw);
-    if (handshake !== undefined) handshake.trafficSecret ??= serverTrafficSecret(line);
-  }
-
-  #secured(socket: TLSSocket): void {
+  #secured(handshake: Handshake, finished: FinishedHandshake<SecureSocket>): void {
     const { side, onSecure } = this.#options;
-    socket.on("error", ignoreError);
-    const handshake = this.#finish(rawSocketOf(socket));
-    if (handshake === null) {
-      // The handshake timed out or is unknown. Close the connection, because it has not been
-      // checked.
+    const { socket, serverName } = finished;
+    if (handshake.raw.destroyed || this.#finish(handshake.raw) === null) {
+      // The handshake has timed out or was evicted.
       socket.destroy();
       return;
     }
-    this.#watchForRejection(socket, handshake);
+    if (!(socket instanceof ThreadSocket)) this.#watchForRejection(socket, serverName, handshake);
     if (!side.requiresCertificate) {
+      finished.proceed();
       onSecure(socket);
       return;
     }
     let chain: Chain | null = null;
     const reject = (error: unknown): void => {
       handshake.reason = messageOf(error);
-      this.#log(handshake, serverNameOf(socket), handshake.reason, chain?.[0] ?? null);
+      this.#log(handshake, serverName, handshake.reason, chain?.[0] ?? null);
       socket.destroy();
     };
+    let hasPassed: boolean;
     try {
-      chain = side.verifyClient(socket);
+      chain = side.verifyClient(finished.peer);
       checkAllowedNames(chain[0], side.identity);
       side.checkExtensionRules(chain[0]);
       authorizeClient(socket, chain[0].commonName);
-      if (this.#passesWithoutWaiting(chain, handshake)) {
-        side.connections.add(socket, chain, "client");
-        onSecure(socket);
-        return;
-      }
+      hasPassed = this.#passesWithoutWaiting(chain, handshake);
     } catch (error) {
-      const alert = alertFor(error, socket.getProtocol());
-      const record = fatalAlertRecord(socket, alert, handshake.trafficSecret);
-      if (record !== null) handshake.raw.write(record);
+      finished.sendAlert(alertFor(error, finished.version));
       reject(error);
+      return;
+    }
+    finished.proceed();
+    if (hasPassed) {
+      side.connections.add(socket, chain, "client");
+      onSecure(socket);
       return;
     }
     const verified = chain;
@@ -257,13 +244,13 @@ export class TlsTerminator {
    * disconnect without an alert after the handshake has finished on this side. A peer that accepts
    * the certificate always sends a request.
    */
-  #watchForRejection(socket: TLSSocket, handshake: Handshake): void {
+  #watchForRejection(socket: TLSSocket, serverName: string, handshake: Handshake): void {
     // Members do not use ALPN.
     if (this.#options.side.name !== "peer" || socket.alpnProtocol !== false) return;
     socket.once("close", () => {
       // `bytesRead` is accurate even though Node's HTTP server bypasses the stream.
       if (socket.bytesRead > 0 || handshake.reason !== null || this.#isClosed) return;
-      this.#log(handshake, serverNameOf(socket), SILENT_DISCONNECT, null);
+      this.#log(handshake, serverName, SILENT_DISCONNECT, null);
     });
   }
 
@@ -304,7 +291,7 @@ export class TlsTerminator {
     this.#options.side.checkExtensionRules(chain[0]);
   }
 
-  async #checkLater(chain: Chain, socket: TLSSocket, handshake: Handshake): Promise<void> {
+  async #checkLater(chain: Chain, socket: SecureSocket, handshake: Handshake): Promise<void> {
     const { timers } = this.#options.side;
     if (this.#identities.size >= MAX_PENDING_IDENTITIES) {
       throw new IdentityRejected("too many pending client certificate checks");
@@ -364,11 +351,6 @@ class TooManyHandshakes extends Error {
 
 const SILENT_DISCONNECT =
   "EOF during handshake: the peer stopped or may not trust this member's certificate";
-
-function serverNameOf(socket: TLSSocket): string {
-  const { servername } = socket as TLSSocket & { readonly servername?: string | false | null };
-  return typeof servername === "string" ? servername : "";
-}
 
 function ignoreError(): void {
   // Errors are handled by the close event that follows.

@@ -137,11 +137,15 @@ export function describeExit(state: ExitState): string {
   return state.signal !== null ? `signal ${state.signal}` : `exit code ${state.code}`;
 }
 
-/** Returns the environment without the variables that etcd reads as flags. */
+/**
+ * Returns the environment without the variables that etcd reads as flags. `ETCD_IO_THREADS` stays,
+ * so that any test or search can run with I/O threads.
+ */
 function cleanEnvironment(): NodeJS.ProcessEnv {
   const environment: NodeJS.ProcessEnv = {};
   for (const [name, value] of Object.entries(process.env)) {
-    if (!name.startsWith("ETCD_") && !name.startsWith("NODE_TEST")) environment[name] = value;
+    const isFlag = name.startsWith("ETCD_") && name !== "ETCD_IO_THREADS";
+    if (!isFlag && !name.startsWith("NODE_TEST")) environment[name] = value;
   }
   return environment;
 }

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { TestContext } from "node:test";
+import { type TestContext, test } from "node:test";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { FakeTime } from "@kvorum/base/testing";
 import { GrpcRoutes, Http2Server } from "@kvorum/http2";
@@ -15,6 +15,8 @@ import { Logger } from "@kvorum/telemetry";
 import { chooseCipherSuites } from "../../config/cipher-suites.ts";
 import type { TlsFiles } from "../../config/server-config.ts";
 import { ClientListener } from "../../listeners/client-listener.ts";
+import type { IoThreads } from "../../listeners/threads/io-threads.ts";
+import { borrowThreads, skipThreads } from "../../listeners/threads/testing/shared-threads.ts";
 import { CertificateRules } from "../certificate-rules.ts";
 import type { NameResolver } from "../client-identity.ts";
 import { ServerSide } from "../server-side.ts";
@@ -95,20 +97,56 @@ export function tlsTime(): FakeTime {
   return time;
 }
 
+const threadedTests = new WeakSet<TestContext>();
+const threadedPorts = new Set<number>();
+
+/**
+ * Declares a test twice. In the second, client listeners have I/O threads, and requests use HTTP/2 by
+ * default, because other connections stay on the main thread.
+ */
+export function testInBothModes(name: string, run: (t: TestContext) => Promise<void>): void {
+  test(name, run);
+  test(`${name}, with I/O threads`, { skip: skipThreads }, (t) => {
+    threadedTests.add(t);
+    return run(t);
+  });
+}
+
+/** Over HTTP/2, the body imitates the end of an HTTP/1.1 response. */
+const SECURE_BODY = "\r\n\r\nsecure";
+
+const HTTP2_GET = Buffer.concat([
+  Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
+  // An empty SETTINGS frame, and the HEADERS frame of `GET https://x/`.
+  Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]),
+  Buffer.from([0, 0, 6, 1, 5, 0, 0, 0, 1, 0x82, 0x87, 0x84, 1, 1, 0x78]),
+]);
+
+/** Returns the TLS options and the bytes of a request that suits the site's mode. */
+export function requestFor(
+  port: number,
+  connection = "keep-alive",
+): { readonly ALPNProtocols?: string[]; readonly request: string | Uint8Array } {
+  return threadedPorts.has(port)
+    ? { ALPNProtocols: ["h2"], request: HTTP2_GET }
+    : { request: `GET / HTTP/1.1\r\nHost: x\r\nConnection: ${connection}\r\n\r\n` };
+}
+
 export interface TlsSite {
+  readonly threads: IoThreads | null;
   readonly listener: ClientListener;
   readonly side: ServerSide;
   readonly port: number;
   readonly time: FakeTime;
   readonly lines: LogLine[];
-  /** Common names of the clients whose HTTP/1.1 requests were served. */
+  /** Common names of the clients whose HTTP requests were served. */
   readonly served: string[];
   /** Starts serving a site that was opened with `isStarting`. */
   serve(): void;
 }
 
 /**
- * Opens a listener that serves HTTP/1.1 and records each client's common name. Peers do not use
+ * Opens a listener that serves HTTP and records each client's common name. Peers do not use
  * gRPC, so gRPC calls fail with Unimplemented.
  */
 export async function openSite(
@@ -120,6 +158,7 @@ export async function openSite(
     readonly servesPlain?: boolean;
     readonly name?: "client" | "peer";
     readonly isStarting?: boolean;
+    readonly maxConnections?: number;
     readonly extensionRules?: CertificateRules;
   },
 ): Promise<TlsSite> {
@@ -137,13 +176,18 @@ export async function openSite(
     handshakeLimits: { maxPerAddress: MAX_HANDSHAKES_PER_ADDRESS },
     resolver: options.resolver ?? { listed: () => [], reverse: noNames, addresses: noNames },
   });
+  const borrowed = threadedTests.has(t) && options.name !== "peer" ? borrowThreads() : null;
+  const threads = borrowed?.threads ?? null;
   const listener = new ClientListener({
+    threads,
     address: { url: "https://127.0.0.1:0", host: "127.0.0.1", port: 0, path: null },
-    maxConnections: 10_000,
+    maxConnections: options.maxConnections ?? 10_000,
     tls: side,
     servesPlain: options.servesPlain ?? false,
   });
   await listener.listen();
+  const { port } = listener;
+  if (threads !== null) threadedPorts.add(port);
   const served: string[] = [];
   const http = createServer((request, response) => {
     const socket = request.socket as TLSSocket;
@@ -151,15 +195,23 @@ export async function openSite(
     served.push(clientCommonName(socket) ?? "-");
     response.end(isSecure ? "secure" : "plain");
   });
-  const http2 = new Http2Server({ routes: new GrpcRoutes() });
+  const http2 = new Http2Server({
+    routes: new GrpcRoutes(),
+    onHttpRequest: (call) => {
+      served.push(call.peer.tlsCommonName ?? "-");
+      call.respond(200, [], Buffer.from(SECURE_BODY));
+    },
+  });
   const serve = (): void => listener.serve({ http, http2: options.name === "peer" ? null : http2 });
   if (options.isStarting !== true) serve();
   t.after(async () => {
     await listener.close();
     http.closeAllConnections();
     await http2.shutdown(0);
+    threadedPorts.delete(port);
+    borrowed?.release();
   });
-  return { listener, side, port: listener.port, time, lines, served, serve };
+  return { threads, listener, side, port, time, lines, served, serve };
 }
 
 export interface Visit {
@@ -175,7 +227,8 @@ export function visit(
   port: number,
   options: ConnectionOptions & { readonly request?: string | Uint8Array } = {},
 ): Promise<Visit> {
-  const { request = "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n", ...tls } = options;
+  const isDefault = options.request === undefined && options.ALPNProtocols === undefined;
+  const { request, ...tls } = { ...requestFor(isDefault ? port : 0, "close"), ...options };
   return new Promise((resolve) => {
     const socket = connect({ host: "127.0.0.1", port, rejectUnauthorized: false, ...tls });
     let text = "";
@@ -193,7 +246,9 @@ export function visit(
     socket.on("data", (chunk: Buffer) => {
       text += chunk.toString("latin1");
       // An HTTP/2 server sends data first and keeps the connection open.
-      if (socket.alpnProtocol === "h2") end(text);
+      if (socket.alpnProtocol !== "h2") return;
+      if (!isDefault) end(text);
+      else if (text.includes(SECURE_BODY)) end(SECURE_BODY);
     });
     socket.on("error", (error: Error & { code?: string }) => end(error.code ?? error.message));
     socket.on("close", () => end(text));
