@@ -54,11 +54,20 @@ test("a member keeps serving while another program has its store open", async (t
   assert.equal(await member.count(), 1);
 });
 
+if (process.platform === "linux") {
+  test("a member serves gRPC through I/O threads, and HTTP/1.1 on the same port", async (t) => {
+    const member = await (await Member.create(t)).start("--io-threads=2");
+    await member.fill(20, 100_000);
+    assert.equal(await member.count(), 20);
+  });
+}
+
 if (IS_WINDOWS) {
   test("what cannot work on Windows fails with a message that says so", async () => {
     for (const args of [
       ["etcd", "--listen-peer-urls=unix://peer:1"],
       ["etcd", "--socket-reuse-port"],
+      ["etcd", "--io-threads=1"],
       ["etcd", "--log-outputs=systemd/journal"],
       ["etcdctl", "--endpoints=unix://client:1", "get", "key"],
       ["init", "a=192.0.2.1"],

@@ -3,6 +3,7 @@
  * are read at scrape time. The member updates the remaining metrics as events occur.
  */
 
+import { availableParallelism } from "node:os";
 import { KVORUM_VERSION } from "@kvorum/base";
 import type { GrpcRoutes, Http2Server } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
@@ -15,6 +16,7 @@ import type { ServerConfig } from "./config/server-config.ts";
 import type { Gateway } from "./gateway/gateway.ts";
 import type { ServerMetrics } from "./metrics/families.ts";
 import type { GrpcMetrics } from "./metrics/grpc-metrics.ts";
+import { linuxFiles, readHostIdleSeconds } from "./metrics/process-metrics.ts";
 import type { WatchStreamsGauge } from "./services/watch.ts";
 import type { CertificateExpiries } from "./tls/certificate-expiries.ts";
 
@@ -68,6 +70,14 @@ export function wireMetrics(sources: MetricSources): void {
   metrics.setting
     .child("auto-compaction")
     .set(/[1-9]/.test(config.autoCompactionRetention) ? 1 : 0);
+  metrics.ioThreads.set(config.ioThreads);
+  metrics.availableCpus.readFrom(availableParallelism);
+  registry.onScrape(() => {
+    const { user, system } = process.threadCpuUsage();
+    metrics.mainThreadCpu.child("user").value = user / 1e6;
+    metrics.mainThreadCpu.child("system").value = system / 1e6;
+    metrics.hostIdleCpu.value = readHostIdleSeconds(linuxFiles);
+  });
   metrics.diskAvailable.readFrom(
     () => disk.fileSystem.freeBytes?.(disk.directory.snapDirectory) ?? Number.POSITIVE_INFINITY,
   );

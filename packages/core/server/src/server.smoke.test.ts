@@ -7,6 +7,8 @@ import { freePorts, temporaryDirectory } from "@kvorum/base/testing";
 import { GrpcChannel, GrpcError, systemClock, unreferencedTimers } from "@kvorum/http2";
 import { etcdserverpb, GrpcStatus } from "@kvorum/proto";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
+import { IoThreads } from "./listeners/threads/io-threads.ts";
+import { skipThreads } from "./listeners/threads/testing/shared-threads.ts";
 import { type RunningServer, startServer } from "./server.ts";
 import { testConfig, testLogger } from "./testing/test-server.ts";
 
@@ -212,3 +214,13 @@ function storageInMemory() {
   const fileSystem = new MemoryFileSystem();
   return { fileSystem, engine: memoryEngine({ fileSystem, timers: unreferencedTimers }) };
 }
+
+test("the death of an I/O thread stops the member", { skip: skipThreads }, async (t) => {
+  const start = t.mock.method(IoThreads.prototype, "start").mock;
+  const { server, channel } = await running(t, temporaryDirectory(t), ["--io-threads=1"]);
+  assert.equal(await put(channel, "a", "1"), 2);
+  const [host] = (start.calls[0]!.this as IoThreads).hosts;
+  assert.equal(host!.connectionsCount, 1);
+  await host!.worker.terminate();
+  assert.match(String(await server.failure), /an I\/O thread exited/);
+});

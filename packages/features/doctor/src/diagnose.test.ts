@@ -173,6 +173,33 @@ const cut = { "link:2": 0 };
 const learners = [{ ...list[0]!, isLearner: true }, ...list.slice(1), { ...list[2]!, id: "4" }];
 const prefix = { name: "logs/", writes: 90, bytes: 9e7 };
 
+/** The end of a window of 10 s in which sockets saturated the main thread. */
+const saturated = readMetrics(`kvorum_io_threads 0
+kvorum_available_cpus 4
+kvorum_host_idle_cpu_seconds_total 28
+kvorum_main_thread_cpu_seconds_total{mode="user"} 5
+kvorum_main_thread_cpu_seconds_total{mode="system"} 4
+process_cpu_seconds_total 10`).values;
+
+test("--io-threads is not advised unless it would help", () => {
+  for (const change of [
+    { ioThreads: 2 },
+    { availableCpus: 2 },
+    { hostIdleSeconds: 5 },
+    { descriptors: 40 },
+    { "mainSeconds:user": 1 },
+    { "mainSeconds:user": 8, "mainSeconds:system": 1 },
+    { calls: 0, events: 0 },
+  ]) {
+    const { findings } = diagnosis({ after: { ...saturated, ...change } });
+    assert.deepEqual(
+      findings.filter(({ check }) => check === "cpu"),
+      [],
+      JSON.stringify(change),
+    );
+  }
+});
+
 // biome-ignore format: one case per line
 const cases: readonly (readonly [expected: string, change: Change])[] = [
   ["warning The disk of m1 is slow", { after: { "fsync:0.004": 99_509_000 } }],
@@ -196,6 +223,7 @@ const cases: readonly (readonly [expected: string, change: Change])[] = [
   ["warning m1 is not connected to m2", { before: cut, after: cut }],
   ["warning m1 fails to send messages to m2", { after: { "sendFailures:2": 40 } }],
   ["warning The leader changes repeatedly", { after: { leaderChanges: 3 } }],
+  ["warning Client connections saturate the main thread of m1", { after: saturated }],
   ["warning m1 is starved of CPU", { after: { lateHeartbeats: 20 } }],
   ["warning The clocks of the members differ", { member: { clockOffsetMs: [2200, 4200] } }],
   ["critical The client certificate of this client has expired", { cluster: { certificates: [{ ...certificate, role: "client", notAfterMs: 1 }] } }],

@@ -79,6 +79,16 @@ export function readProcessFacts(files: ProcessFiles): ProcessFacts {
   };
 }
 
+/** Returns the idle time of all CPUs of the host, or 0 if it is unknown. */
+export function readHostIdleSeconds(files: ProcessFiles): number {
+  try {
+    const idleTicks = /^cpu +\d+ \d+ \d+ (\d+)/.exec(files.read("/proc/stat"))?.[1] ?? 0;
+    return Number(idleTicks) / TICKS_PER_SECOND;
+  } catch {
+    return 0;
+  }
+}
+
 /** Returns the process's open file limit, or NaN if it is unknown. */
 export function readOpenFilesLimit(files: ProcessFiles): number {
   try {

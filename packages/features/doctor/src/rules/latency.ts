@@ -273,12 +273,36 @@ function starvationOf(evidence: Evidence, member: Reached): string | null {
   return `It had ${late} late heartbeats and ${slow} slow applies in the window, and its disk is fast.`;
 }
 
+/** Advises --io-threads if sockets saturate the main thread while other cores are idle. */
+function checkSocketLoad({ windowSeconds }: Evidence, report: Report, member: Reached): void {
+  const { ioThreads, availableCpus = 0, descriptors = 0 } = member.after;
+  const cores = (name: string): number => increase(member, name) / windowSeconds;
+  const system = cores("mainSeconds:system");
+  const busy = system + cores("mainSeconds:user");
+  const idle = Math.min(cores("hostIdleSeconds"), availableCpus - cores("cpuSeconds"));
+  // The threads serve only HTTP/2, so gRPC messages must account for the load.
+  const messagesPerSecond =
+    (increase(member, "calls") + increase(member, "events")) / windowSeconds;
+  const isSaturated = busy >= 0.8 && system >= 0.25 * busy && messagesPerSecond >= 2000;
+  if (ioThreads !== 0 || !isSaturated || descriptors < 100 || idle < 1.5) return;
+  const count = Math.min(3, Math.round(idle));
+  report.find({
+    severity: "warning",
+    summary: `Client connections saturate the main thread of ${member.name}`,
+    evidence: `It was busy for ${percent(Math.min(1, busy))} of the window and spent ${percent(system / busy)} of that in system calls, while ${idle.toFixed(1)} cores were idle.`,
+    cause: "Many connections send a few requests each, so most of the time goes to TCP and TLS.",
+    advice: `Restart the member with --io-threads=${count}. That takes about 60 MB, and doubles the latency of a lone client.`,
+    commands: [`etcd --io-threads=${count} FLAGS`],
+  });
+}
+
 export const cpu: Rule = {
   id: "cpu",
   title: "CPU",
   run(evidence, report) {
     const starved = reached(evidence).filter((member) => starvationOf(evidence, member) !== null);
     eachMember(evidence, report, ["lateHeartbeats"], (member) => {
+      checkSocketLoad(evidence, report, member);
       const starvation = starvationOf(evidence, member);
       if (starvation === null) return;
       const move = starved.length === 1 ? moveLeaderCommand(evidence, member) : null;
