@@ -103,8 +103,7 @@ export function* writeIndexCheckpoint(
     while (!isDone && next < 0) {
       const count = cursor.take(ids);
       isDone = count < KEYS_AHEAD;
-      index.touch(ids, count);
-      index.touchChecksums(ids, count);
+      index.touchAll(ids, count);
       let i = 0;
       while (i < count && keysCount + i < stepEnd && !page.isFull) page.add(index, ids[i++]!);
       keysCount += i;

@@ -46,6 +46,12 @@ export class KeyHashTable {
     return this.#probe();
   }
 
+  /** Reads the slot at which a probe for `hash` starts, to prefetch it. */
+  touch(hash: number): number {
+    const table = this.#tables[hash >>> PARTITION_SHIFT]!;
+    return table.length === 0 ? 0 : table[(hash << 1) & (table.length - 1)]!;
+  }
+
   /** Returns the next key number for the hash that was passed to `first`, or -1. */
   next(): number {
     this.#slot = (this.#slot + 1) & ((this.#table.length >>> 1) - 1);
@@ -65,23 +71,11 @@ export class KeyHashTable {
    * while it is written.
    */
   *fill(hashes: Int32Array, ids: Int32Array): Generator<void, void> {
-    const ends = new Int32Array(PARTITIONS + 1);
-    for (const hash of hashes) ends[(hash >>> PARTITION_SHIFT) + 1]!++;
-    for (let i = 0; i < PARTITIONS; i++) ends[i + 1]! += ends[i]!;
-    const sorted = new Int32Array(hashes.length);
-    // Each counter advances from the start of its partition to the end, which is also the start of
-    // the next partition.
-    for (let i = 0; i < hashes.length; i++) sorted[ends[hashes[i]! >>> PARTITION_SHIFT]!++] = i;
-    let next = 0;
+    const { entries, ends } = byPartition(hashes, ids);
     for (let partition = 0; partition < PARTITIONS; partition++) {
-      const end = ends[partition]!;
-      const count = end - next;
-      let capacity = FIRST_CAPACITY;
-      while (capacity * 2 < count * 3) capacity *= 2;
-      const table = new Int32Array(capacity * 2);
-      for (; next < end; next++) insert(table, hashes[sorted[next]!]!, ids[sorted[next]!]! + 1);
-      this.#tables[partition] = table;
-      this.#counts[partition] = count;
+      const start = ends[partition - 1] ?? 0;
+      this.#tables[partition] = tableOf(entries.subarray(2 * start, 2 * ends[partition]!));
+      this.#counts[partition] = ends[partition]! - start;
       yield;
     }
   }
@@ -132,6 +126,33 @@ export class KeyHashTable {
     this.#tables[partition] = table;
     return table;
   }
+}
+
+/** Returns the entries grouped by partition, and the end of each group. */
+function byPartition(
+  hashes: Int32Array,
+  ids: Int32Array,
+): { entries: Int32Array; ends: Int32Array } {
+  const ends = new Int32Array(PARTITIONS + 1);
+  for (let i = 0; i < hashes.length; i++) ends[(hashes[i]! >>> PARTITION_SHIFT) + 1]!++;
+  for (let i = 0; i < PARTITIONS; i++) ends[i + 1]! += ends[i]!;
+  const entries = new Int32Array(2 * hashes.length);
+  // Each counter advances from the start of its partition to the end, which is also the start of
+  // the next partition.
+  for (let i = 0; i < hashes.length; i++) {
+    const at = 2 * ends[hashes[i]! >>> PARTITION_SHIFT]!++;
+    entries[at] = hashes[i]!;
+    entries[at + 1] = ids[i]! + 1;
+  }
+  return { entries, ends };
+}
+
+function tableOf(entries: Int32Array): Int32Array {
+  let capacity = FIRST_CAPACITY;
+  while (capacity * 4 < entries.length * 3) capacity *= 2;
+  const table = new Int32Array(capacity * 2);
+  for (let i = 0; i < entries.length; i += 2) insert(table, entries[i]!, entries[i + 1]!);
+  return table;
 }
 
 function insert(table: Int32Array, hash: number, entry: number): void {
