@@ -7,41 +7,6 @@ import type { FileSystem } from "./file-system.ts";
 /** The free space that must remain for the member's own files, besides a second store. */
 const RESERVE_BYTES = 256 << 20;
 
-/**
- * `member/kvorum.diverged`: an empty file that exists from the time at which a quorum had other keys
- * until a quorum agrees again. All methods throw StorageError.
- */
-export class DivergenceMark {
-  readonly #fileSystem: FileSystem;
-  readonly #directory: string;
-  readonly #path: string;
-  #exists: boolean;
-
-  constructor(fileSystem: FileSystem, dataDirectory: string) {
-    this.#fileSystem = fileSystem;
-    this.#directory = dataLayout(dataDirectory).memberDirectory;
-    this.#path = join(this.#directory, "kvorum.diverged");
-    this.#exists = fileSystem.status(this.#path) !== null;
-  }
-
-  get exists(): boolean {
-    return this.#exists;
-  }
-
-  write(): void {
-    if (!this.#exists) this.#fileSystem.open(this.#path, "create").close();
-    this.#fileSystem.syncDirectory(this.#directory);
-    this.#exists = true;
-  }
-
-  /** The removal is synced, because the mark could otherwise prevent a restart without a quorum. */
-  remove(): void {
-    this.#fileSystem.remove(this.#path);
-    this.#fileSystem.syncDirectory(this.#directory);
-    this.#exists = false;
-  }
-}
-
 /** Returns the paths of a store that a snapshot has replaced. At most one of them exists. */
 export function keptStorePaths(dataDirectory: string): { diverged: string; unverified: string } {
   const { memberDirectory } = dataLayout(dataDirectory);

@@ -102,4 +102,9 @@ export interface OpenFile {
   unlock(): void;
   /** Idempotent. */
   close(): void;
+  /**
+   * Closes the file, but never throws: `using` would wrap the block's own error in a SuppressedError.
+   * A failed close matters only for writes that were not synced, so call `close` after those.
+   */
+  [Symbol.dispose](): void;
 }

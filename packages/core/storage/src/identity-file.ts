@@ -4,10 +4,10 @@
  * Every startup restores the file, so it is not synced, and a corrupt file is treated as missing.
  */
 
-import { join } from "node:path";
-import { bytesToLatin1, crc32c, utf8ToBytes } from "@kvorum/base";
-import { corruptionOf } from "./errors.ts";
+import { crc32c, utf8ToBytes } from "@kvorum/base";
+import { dataLayout } from "./data-directory.ts";
 import type { FileSystem } from "./file-system.ts";
+import { readExpendableFile, writeUnsynced } from "./small-files.ts";
 
 export interface MemberIdentity {
   readonly clusterId: bigint;
@@ -16,8 +16,6 @@ export interface MemberIdentity {
 
 const MAX_BYTES = 64;
 
-const pathIn = (dataDirectory: string): string => join(dataDirectory, "member", "kvorum.id");
-
 function encode({ clusterId, memberId }: MemberIdentity): string {
   const ids = `${clusterId.toString(16)} ${memberId.toString(16)}`;
   return `${ids} ${crc32c(utf8ToBytes(ids)).toString(16)}\n`;
@@ -25,22 +23,13 @@ function encode({ clusterId, memberId }: MemberIdentity): string {
 
 /** @throws StorageError */
 export function readIdentity(fileSystem: FileSystem, dataDirectory: string): MemberIdentity | null {
-  if (fileSystem.status(pathIn(dataDirectory)) === null) return null;
-  const file = fileSystem.open(pathIn(dataDirectory), "read");
-  try {
-    const line = bytesToLatin1(file.read(0, MAX_BYTES));
-    const match = /^([0-9a-f]+) ([0-9a-f]+) /.exec(line);
-    const identity = match && {
-      clusterId: BigInt(`0x${match[1]}`),
-      memberId: BigInt(`0x${match[2]}`),
-    };
-    return identity !== null && encode(identity) === line ? identity : null;
-  } catch (error) {
-    if (corruptionOf(error) === null) throw error;
-    return null;
-  } finally {
-    file.close();
-  }
+  const line = readExpendableFile(fileSystem, dataLayout(dataDirectory).identityFile, MAX_BYTES);
+  const match = /^([0-9a-f]+) ([0-9a-f]+) /.exec(line ?? "");
+  const identity = match && {
+    clusterId: BigInt(`0x${match[1]}`),
+    memberId: BigInt(`0x${match[2]}`),
+  };
+  return identity !== null && encode(identity) === line ? identity : null;
 }
 
 /** @throws StorageError */
@@ -51,11 +40,5 @@ export function writeIdentity(
 ): void {
   const stored = readIdentity(fileSystem, dataDirectory);
   if (stored !== null && encode(stored) === encode(identity)) return;
-  fileSystem.remove(pathIn(dataDirectory));
-  const file = fileSystem.open(pathIn(dataDirectory), "create");
-  try {
-    file.write(0, utf8ToBytes(encode(identity)));
-  } finally {
-    file.close();
-  }
+  writeUnsynced(fileSystem, dataLayout(dataDirectory).identityFile, encode(identity));
 }

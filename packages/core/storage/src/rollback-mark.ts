@@ -4,10 +4,9 @@
  * prevents a startup, it is not synced, and an unreadable file is treated as missing.
  */
 
-import { join } from "node:path";
-import { bytesToLatin1, utf8ToBytes } from "@kvorum/base";
-import { corruptionOf } from "./errors.ts";
+import { dataLayout } from "./data-directory.ts";
 import type { FileSystem } from "./file-system.ts";
+import { readExpendableFile, writeUnsynced } from "./small-files.ts";
 
 const MAX_BYTES = 32;
 
@@ -18,32 +17,17 @@ export class RollbackMark {
 
   constructor(fileSystem: FileSystem, dataDirectory: string) {
     this.#fileSystem = fileSystem;
-    this.#path = join(dataDirectory, "member", "kvorum.behind");
+    this.#path = dataLayout(dataDirectory).rollbackFile;
   }
 
   /** Returns the index that the log should reach, or null. */
   read(): number | null {
-    if (this.#fileSystem.status(this.#path) === null) return null;
-    const file = this.#fileSystem.open(this.#path, "read");
-    try {
-      const line = bytesToLatin1(file.read(0, MAX_BYTES));
-      return /^\d+\n$/.test(line) ? Number(line) : null;
-    } catch (error) {
-      if (corruptionOf(error) === null) throw error;
-      return null;
-    } finally {
-      file.close();
-    }
+    const line = readExpendableFile(this.#fileSystem, this.#path, MAX_BYTES) ?? "";
+    return /^\d+\n$/.test(line) ? Number(line) : null;
   }
 
   write(index: number): void {
-    this.remove();
-    const file = this.#fileSystem.open(this.#path, "create");
-    try {
-      file.write(0, utf8ToBytes(`${index}\n`));
-    } finally {
-      file.close();
-    }
+    writeUnsynced(this.#fileSystem, this.#path, `${index}\n`);
   }
 
   remove(): void {

@@ -147,11 +147,7 @@ function newestEntries(fileSystem: FileSystem, directory: string): readonly raft
       `failed to open wal: there is no log in ${directory} (if it has a separate directory, pass --wal-dir)`,
     );
   }
-  const log = LockedLog.open({ fileSystem, directory, mayRepair: false });
-  try {
-    const newest = log.records.snapshots.at(-1);
-    return log.readFrom({ index: newest?.index ?? 0, term: newest?.term ?? 0 }).entries;
-  } finally {
-    log.close();
-  }
+  using log = LockedLog.open({ fileSystem, directory, mayRepair: false });
+  const newest = log.records.snapshots.at(-1);
+  return log.readFrom({ index: newest?.index ?? 0, term: newest?.term ?? 0 }).entries;
 }

@@ -87,23 +87,19 @@ async function writeDatabase(
   path: string,
   ports: { readonly timers: Timers; readonly signal?: AbortSignal },
 ): Promise<ExportedDatabase> {
-  const view = await flushedView(backend);
-  try {
-    const sizeBytes = await exportBbolt({ ...ports, view, fileSystem, path });
-    const file = fileSystem.open(path, "read");
-    return {
-      ...describe(view),
-      keyspace: readKeyspaceImage(view),
-      sizeBytes,
-      read: (offset, length, buffer) => file.read(offset, length, buffer),
-      close: () => {
-        file.close();
-        fileSystem.remove(path);
-      },
-    };
-  } finally {
-    view.close();
-  }
+  using view = await flushedView(backend);
+  const sizeBytes = await exportBbolt({ ...ports, view, fileSystem, path });
+  const file = fileSystem.open(path, "read");
+  return {
+    ...describe(view),
+    keyspace: readKeyspaceImage(view),
+    sizeBytes,
+    read: (offset, length, buffer) => file.read(offset, length, buffer),
+    close: () => {
+      file.close();
+      fileSystem.remove(path);
+    },
+  };
 }
 
 /**

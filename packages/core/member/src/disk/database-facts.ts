@@ -18,34 +18,30 @@ export interface DatabaseFacts {
 
 /** @throws CorruptionError naming the file. */
 export function readDatabaseFacts(fileSystem: FileSystem, path: string): DatabaseFacts {
-  const file = fileSystem.open(path, "read");
-  try {
-    const reader = new BboltReader(file);
-    const values = new Map<string, Uint8Array>();
-    for (const bucket of reader.buckets()) {
-      const name = bytesToUtf8(bucket.name);
-      if (name !== "meta" && name !== "cluster") continue;
-      reader.scan(bucket, new Uint8Array(0), (key, value) => {
-        values.set(`${name}/${bytesToUtf8(key)}`, value.slice());
-        return true;
-      });
-    }
-    const text = (key: string): string => bytesToUtf8(values.get(key) ?? new Uint8Array(0));
-    const index = values.get("meta/consistent_index");
-    if (index !== undefined && index.length !== 8) {
-      throw new CorruptionError("meta/consistent_index is not a 64-bit counter", {
-        file: path,
-        offset: -1,
-      });
-    }
-    const storageVersion = text("meta/storageVersion");
-    return {
-      consistentIndex: index === undefined ? 0 : readUint64(index, 0),
-      storageVersion,
-      clusterVersion: text("cluster/clusterVersion"),
-      hasMembers: storageVersion !== "",
-    };
-  } finally {
-    file.close();
+  using file = fileSystem.open(path, "read");
+  const reader = new BboltReader(file);
+  const values = new Map<string, Uint8Array>();
+  for (const bucket of reader.buckets()) {
+    const name = bytesToUtf8(bucket.name);
+    if (name !== "meta" && name !== "cluster") continue;
+    reader.scan(bucket, new Uint8Array(0), (key, value) => {
+      values.set(`${name}/${bytesToUtf8(key)}`, value.slice());
+      return true;
+    });
   }
+  const text = (key: string): string => bytesToUtf8(values.get(key) ?? new Uint8Array(0));
+  const index = values.get("meta/consistent_index");
+  if (index !== undefined && index.length !== 8) {
+    throw new CorruptionError("meta/consistent_index is not a 64-bit counter", {
+      file: path,
+      offset: -1,
+    });
+  }
+  const storageVersion = text("meta/storageVersion");
+  return {
+    consistentIndex: index === undefined ? 0 : readUint64(index, 0),
+    storageVersion,
+    clusterVersion: text("cluster/clusterVersion"),
+    hasMembers: storageVersion !== "",
+  };
 }

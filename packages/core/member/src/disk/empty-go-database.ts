@@ -32,17 +32,15 @@ export async function setAsideEmptyGoDatabase(task: PreparationTask): Promise<bo
   const { fileSystem, logger } = environment;
   const path = join(directory.snapDirectory, BBOLT_FILE);
   if (!directory.hasWal || !isEmptyGoDatabase(fileSystem, path)) return false;
-  const log = LockedLog.open({
-    fileSystem,
-    directory: directory.walDirectory,
-    onRepair: repairReport(logger),
-  });
-  try {
+  {
+    using log = LockedLog.open({
+      fileSystem,
+      directory: directory.walDirectory,
+      onRepair: repairReport(logger),
+    });
     if (!isOwnLog(task, log) || !hasEntry(log, await appliedMarker(task))) return false;
     fileSystem.rename({ from: path, to: `${path}.empty` });
     fileSystem.syncDirectory(directory.snapDirectory);
-  } finally {
-    log.close();
   }
   logger.warn("Go etcd was started on this data directory; set aside its empty database", {
     path,
@@ -53,7 +51,7 @@ export async function setAsideEmptyGoDatabase(task: PreparationTask): Promise<bo
 
 /** Whether the file provably has no records. A corrupt file may have had some. */
 export function isEmptyGoDatabase(fileSystem: FileSystem, path: string): boolean {
-  const file = fileSystem.open(path, "read");
+  using file = fileSystem.open(path, "read");
   try {
     const reader = new BboltReader(file);
     finishSteps(validateBbolt(reader));
@@ -68,8 +66,6 @@ export function isEmptyGoDatabase(fileSystem: FileSystem, path: string): boolean
   } catch (error) {
     if (error instanceof CorruptionError) return false;
     throw error;
-  } finally {
-    file.close();
   }
 }
 

@@ -3,23 +3,15 @@
  * distinguishes a flag that was left in a service file from a new recovery. docs/spec/apply.md 9.1.
  */
 
-import { dirname, join } from "node:path";
-import { dataLayout, type FileSystem, StorageError } from "@kvorum/storage";
+import { dataLayout, type FileSystem, Mark, StorageError } from "@kvorum/storage";
 
-/** All methods throw StorageError. */
-export class ForcedMark {
-  readonly #fileSystem: FileSystem;
+/** Write the mark once the forced log is durable, and before the member serves. */
+export class ForcedMark extends Mark {
   readonly #dataDirectory: string;
-  readonly #path: string;
 
   constructor(fileSystem: FileSystem, dataDirectory: string) {
-    this.#fileSystem = fileSystem;
+    super(fileSystem, dataLayout(dataDirectory).forcedFile);
     this.#dataDirectory = dataDirectory;
-    this.#path = join(dataLayout(dataDirectory).memberDirectory, "kvorum.forced");
-  }
-
-  get exists(): boolean {
-    return this.#fileSystem.status(this.#path) !== null;
   }
 
   /** Throws if the flag has already acted, and would now remove members that were added since. */
@@ -35,17 +27,5 @@ export class ForcedMark {
           "this member once without the flag and then with it",
       ),
     });
-  }
-
-  /** Call this once the forced log is durable, and before the member serves. */
-  write(): void {
-    if (!this.exists) this.#fileSystem.open(this.#path, "create").close();
-    this.#fileSystem.syncDirectory(dirname(this.#path));
-  }
-
-  remove(): void {
-    if (!this.exists) return;
-    this.#fileSystem.remove(this.#path);
-    this.#fileSystem.syncDirectory(dirname(this.#path));
   }
 }

@@ -61,7 +61,7 @@ export async function takeOverGoMember(
     );
   }
   // Go etcd takes the same lock on the log, so this call fails if the Go member is still running.
-  const log = LockedLog.open({
+  using log = LockedLog.open({
     fileSystem,
     directory: walDirectory,
     onRepair: ({ file, backup, offset }) =>
@@ -71,50 +71,46 @@ export async function takeOverGoMember(
         offset,
       }),
   });
-  try {
-    const received = snapshotFiles
-      .databases()
-      .filter(({ name }) => name.endsWith(".snap.db"))
-      .map(({ name }) => join(snapDirectory, name));
-    if (directory.stores === "both") {
-      await finishTakeOver({
-        directory: snapDirectory,
-        fileSystem,
-        engine,
-        otherSources: received,
-      });
-      snapshotFiles.removeDatabasesBelow(Number.POSITIVE_INFINITY);
-      return null;
-    }
-    const plan = planTakeOver(task, log);
-    logger.info("taking over the database of a Go member", {
-      path: plan.source,
-      "snapshot-index": plan.snapshotIndex,
-      "consistent-index": plan.applied.index,
-    });
-    const { pairsCount } = await takeOverDatabase({
+  const received = snapshotFiles
+    .databases()
+    .filter(({ name }) => name.endsWith(".snap.db"))
+    .map(({ name }) => join(snapDirectory, name));
+  if (directory.stores === "both") {
+    await finishTakeOver({
       directory: snapDirectory,
       fileSystem,
-      timers,
       engine,
-      source: plan.source,
-      amend: async (backend) => {
-        amend(backend, plan, task);
-        await checkQuota(backend, plan.source, task);
-        recordPeersAsGo(backend, task);
-      },
+      otherSources: received,
     });
     snapshotFiles.removeDatabasesBelow(Number.POSITIVE_INFINITY);
-    logger.info("took over the database of a Go member", {
-      path: plan.source,
-      "renamed-to": `${database}.imported`,
-      records: pairsCount,
-      "consistent-index": plan.applied.index,
-    });
-    return { appliedIndex: plan.applied.index };
-  } finally {
-    log.close();
+    return null;
   }
+  const plan = planTakeOver(task, log);
+  logger.info("taking over the database of a Go member", {
+    path: plan.source,
+    "snapshot-index": plan.snapshotIndex,
+    "consistent-index": plan.applied.index,
+  });
+  const { pairsCount } = await takeOverDatabase({
+    directory: snapDirectory,
+    fileSystem,
+    timers,
+    engine,
+    source: plan.source,
+    amend: async (backend) => {
+      amend(backend, plan, task);
+      await checkQuota(backend, plan.source, task);
+      recordPeersAsGo(backend, task);
+    },
+  });
+  snapshotFiles.removeDatabasesBelow(Number.POSITIVE_INFINITY);
+  logger.info("took over the database of a Go member", {
+    path: plan.source,
+    "renamed-to": `${database}.imported`,
+    records: pairsCount,
+    "consistent-index": plan.applied.index,
+  });
+  return { appliedIndex: plan.applied.index };
 }
 
 /**
@@ -148,8 +144,7 @@ function rejectSecondLog(
  */
 function committedIndexOf(fileSystem: FileSystem, directory: string): number {
   try {
-    const log = LockedLog.open({ fileSystem, directory, mayRepair: false });
-    log.close();
+    using log = LockedLog.open({ fileSystem, directory, mayRepair: false });
     return log.records.hardState?.commit ?? 0;
   } catch (error) {
     const isSameLog = error instanceof StorageError && error.code === "locked";

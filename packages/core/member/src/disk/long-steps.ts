@@ -85,8 +85,7 @@ export async function verifyLog(
         error: message,
       }),
   });
-  const log = await runLongStep("verifying the WAL", work, environment);
-  log.close();
+  using log = await runLongStep("verifying the WAL", work, environment);
   return snapshotFiles.choose(log.records.snapshots);
 }
 
@@ -109,15 +108,12 @@ export async function loadIndex(
   environment: StepEnvironment & Pick<MemberEnvironment, "hashSeed">,
   signal?: AbortSignal,
 ): Promise<StoredIndex> {
-  try {
-    const expected = { count: view.count("key"), file };
-    const work = loadKeyIndex(view, {
-      crc32c: fastCrc32c,
-      hashSeed: environment.hashSeed,
-      expected,
-    });
-    return await runLongStep("loading the key index", work, environment, signal);
-  } finally {
-    view.close();
-  }
+  using _closed = view;
+  const expected = { count: view.count("key"), file };
+  const work = loadKeyIndex(view, {
+    crc32c: fastCrc32c,
+    hashSeed: environment.hashSeed,
+    expected,
+  });
+  return await runLongStep("loading the key index", work, environment, signal);
 }

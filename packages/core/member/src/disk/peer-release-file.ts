@@ -4,10 +4,16 @@
  * without the file, so a failure to read or write it is only logged.
  */
 
-import { join } from "node:path";
-import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
+import { dirname } from "node:path";
 import type { PeerRelease } from "@kvorum/peer";
-import { type FileSystem, StorageError } from "@kvorum/storage";
+import {
+  dataLayout,
+  type FileSystem,
+  readSmallFile,
+  replaceDurably,
+  StorageError,
+  writeUnsynced,
+} from "@kvorum/storage";
 import { memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 
@@ -18,13 +24,11 @@ interface Dependencies {
 
 export class PeerReleaseFile {
   readonly #dependencies: Dependencies;
-  readonly #directory: string;
   readonly #path: string;
 
   constructor(dataDirectory: string, dependencies: Dependencies) {
     this.#dependencies = dependencies;
-    this.#directory = join(dataDirectory, "member");
-    this.#path = join(this.#directory, "kvorum.peers");
+    this.#path = dataLayout(dataDirectory).peersFile;
   }
 
   /** Returns an empty map if the file is missing or unreadable. */
@@ -32,13 +36,7 @@ export class PeerReleaseFile {
     const { fileSystem, logger } = this.#dependencies;
     const path = this.#path;
     try {
-      if (fileSystem.status(path) === null) return new Map();
-      const file = fileSystem.open(path, "read");
-      try {
-        return parse(bytesToUtf8(file.read(0, file.sizeBytes())));
-      } finally {
-        file.close();
-      }
+      return parse(readSmallFile(fileSystem, path) ?? "[]");
     } catch (error) {
       if (!(error instanceof StorageError || error instanceof SyntaxError)) throw error;
       logger.warn("failed to read the peers' releases", { path, error: error.message });
@@ -72,18 +70,14 @@ export class PeerReleaseFile {
       server,
       isKvorum,
     }));
+    const text = `${JSON.stringify(records)}\n`;
     try {
-      fileSystem.remove(temporary);
-      const file = fileSystem.open(temporary, "create");
-      try {
-        file.write(0, utf8ToBytes(`${JSON.stringify(records)}\n`));
-        if (blocks) file.sync();
-      } finally {
-        file.close();
+      if (blocks) replaceDurably(fileSystem, { path: this.#path, temporary }, text);
+      else {
+        writeUnsynced(fileSystem, temporary, text);
+        fileSystem.rename({ from: temporary, to: this.#path });
+        this.#syncInBackground();
       }
-      fileSystem.rename({ from: temporary, to: this.#path });
-      if (blocks) fileSystem.syncDirectory(this.#directory);
-      else this.#syncInBackground();
       return true;
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
@@ -99,7 +93,7 @@ export class PeerReleaseFile {
       file.close();
       this.#logFailure(error);
     });
-    fileSystem.syncDirectoryAsync(this.#directory, (error) => this.#logFailure(error));
+    fileSystem.syncDirectoryAsync(dirname(this.#path), (error) => this.#logFailure(error));
   }
 
   #logFailure(error: Error | null): void {

@@ -4,8 +4,8 @@
  */
 
 import { join } from "node:path";
-import { bytesToUtf8, CorruptionError, crc32c, utf8ToBytes } from "@kvorum/base";
-import type { FileSystem } from "@kvorum/storage";
+import { CorruptionError, crc32c, utf8ToBytes } from "@kvorum/base";
+import { type FileSystem, readSmallFile, replaceDurably } from "@kvorum/storage";
 
 export interface RecoveryIntent {
   readonly clusterId: bigint;
@@ -33,33 +33,24 @@ export class RecoveryIntentFile {
 
   /** Returns null if no recovery is in progress. @throws CorruptionError */
   read(): RecoveryIntent | null {
-    if (this.#fileSystem.status(this.#path) === null) return null;
-    const file = this.#fileSystem.open(this.#path, "read");
-    try {
-      const [json = "", checksum] = bytesToUtf8(file.read(0, file.sizeBytes())).split("\n");
-      if (checksum !== checksumOf(json)) {
-        throw new CorruptionError("checksum mismatch", { file: this.#path, offset: 0 });
-      }
-      return JSON.parse(json, (key, value) => (key.endsWith("Id") ? BigInt(value) : value));
-    } finally {
-      file.close();
+    const text = readSmallFile(this.#fileSystem, this.#path);
+    if (text === null) return null;
+    const [json = "", checksum] = text.split("\n");
+    if (checksum !== checksumOf(json)) {
+      throw new CorruptionError("checksum mismatch", { file: this.#path, offset: 0 });
     }
+    return JSON.parse(json, (key, value) => (key.endsWith("Id") ? BigInt(value) : value));
   }
 
   /** Creates the file atomically and durably. */
   write(intent: RecoveryIntent): void {
     const json = JSON.stringify(intent, (key, value) => (key.endsWith("Id") ? `${value}` : value));
     const temporary = join(this.#directory, `tmp-${FILE}`);
-    this.#fileSystem.remove(temporary);
-    const file = this.#fileSystem.open(temporary, "create");
-    try {
-      file.write(0, utf8ToBytes(`${json}\n${checksumOf(json)}\n`));
-      file.sync();
-    } finally {
-      file.close();
-    }
-    this.#fileSystem.rename({ from: temporary, to: this.#path });
-    this.#fileSystem.syncDirectory(this.#directory);
+    replaceDurably(
+      this.#fileSystem,
+      { path: this.#path, temporary },
+      `${json}\n${checksumOf(json)}\n`,
+    );
   }
 
   remove(): void {

@@ -61,14 +61,10 @@ export function readSurvivor(wal: LogLocation, store: Pick<BackendView, "get" | 
 
 /** Reads all entries after the log's newest snapshot, including the uncommitted ones. */
 export function readLogTail(wal: LogLocation): LogContents & { readonly start: SnapshotMarker } {
-  const log = LockedLog.open(wal);
-  try {
-    const { index = 0, term = 0 } = log.records.snapshots.at(-1) ?? {};
-    const start = { index, term };
-    return { ...log.readFrom(start), start };
-  } finally {
-    log.close();
-  }
+  using log = LockedLog.open(wal);
+  const { index = 0, term = 0 } = log.records.snapshots.at(-1) ?? {};
+  const start = { index, term };
+  return { ...log.readFrom(start), start };
 }
 
 function* addedMembers(entries: readonly raftpb.Entry[]): Generator<Member> {

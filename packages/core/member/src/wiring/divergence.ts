@@ -1,6 +1,6 @@
 /** Creates the components that compare this member's history with its peers'. */
 
-import { DivergenceMark } from "@kvorum/storage";
+import { dataLayout, Mark } from "@kvorum/storage";
 import type { AlarmProposals } from "../cluster/alarm-proposals.ts";
 import { CompactionHashCheck } from "../divergence/compaction-hash-check.ts";
 import { HistoryMonitor, STARTUP_WAIT_MS } from "../divergence/history-monitor.ts";
@@ -29,7 +29,7 @@ export function createHistory(
     raiseAlarm: (memberId: bigint) => alarms.raiseCorrupt(memberId),
   };
   const pacedHashes = stops.tasks.use(new PacedHashes({ ...context, jobs }));
-  const mark = new DivergenceMark(disk.fileSystem, disk.directory.path);
+  const mark = new Mark(disk.fileSystem, dataLayout(disk.directory.path).divergenceFile);
   if (mark.exists && settings.forceNewCluster) mark.remove();
   const monitor = stops.tasks.use(
     new HistoryMonitor({

@@ -4,8 +4,14 @@
  */
 
 import { createHash } from "node:crypto";
-import { bytesToUtf8, CorruptionError, utf8ToBytes } from "@kvorum/base";
-import { dataLayout, type FileSystem, type OpenFile, StorageError } from "@kvorum/storage";
+import { CorruptionError } from "@kvorum/base";
+import {
+  dataLayout,
+  type FileSystem,
+  readSmallFile,
+  StorageError,
+  writeUnsynced,
+} from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 
 /** Above the size of the largest table. */
@@ -37,15 +43,15 @@ export class TokenFile {
   /** @param wallMs - a time from before the table was built. */
   write(table: string, wallMs: number): void {
     const body = `${this.#ids} ${Math.floor(wallMs)}\n${table}`;
-    this.#withFile("create", (file) => file.write(0, utf8ToBytes(`${sha256(body)}\n${body}`)));
+    this.#attempt(() => writeUnsynced(this.#fileSystem, this.#path, `${sha256(body)}\n${body}`));
   }
 
   /** Reads and deletes the file. Returns null if it is missing or unusable. */
   take(wallMs: number): { readonly table: string; readonly ageMs: number } | null {
     if (this.#fileSystem.status(this.#path) === null) return null;
-    const text = this.#withFile("read", (file) => {
+    const text = this.#attempt(() => {
       try {
-        return bytesToUtf8(file.read(0, Math.min(file.sizeBytes(), MAX_FILE_BYTES)));
+        return readSmallFile(this.#fileSystem, this.#path, MAX_FILE_BYTES);
       } finally {
         this.#fileSystem.remove(this.#path);
       }
@@ -60,15 +66,9 @@ export class TokenFile {
     return { table, ageMs };
   }
 
-  #withFile<Result>(mode: "create" | "read", use: (file: OpenFile) => Result): Result | null {
+  #attempt<Result>(action: () => Result): Result | null {
     try {
-      if (mode === "create") this.#fileSystem.remove(this.#path);
-      const file = this.#fileSystem.open(this.#path, mode);
-      try {
-        return use(file);
-      } finally {
-        file.close();
-      }
+      return action();
     } catch (error) {
       if (!(error instanceof StorageError || error instanceof CorruptionError)) throw error;
       return this.#warn(error.message);

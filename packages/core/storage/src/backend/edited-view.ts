@@ -88,4 +88,8 @@ export class EditedView {
   close(): void {
     this.#below.close();
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

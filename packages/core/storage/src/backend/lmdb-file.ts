@@ -31,22 +31,18 @@ export function* checkLmdbFileIncrementally(
   path: string,
   level: VerificationLevel,
 ): Generator<void, void> {
-  const file = fileSystem.open(path, "read");
+  using file = fileSystem.open(path, "read");
+  const { pagesCount, pageBytes, transactionId } = readMeta(file);
+  const sizeBytes = file.sizeBytes();
+  const isRaised =
+    (level === "directory" || level === "branches") &&
+    (sizeBytes <= ALWAYS_VERIFIED_BYTES || sizeBytes < pagesCount * pageBytes);
   try {
-    const { pagesCount, pageBytes, transactionId } = readMeta(file);
-    const sizeBytes = file.sizeBytes();
-    const isRaised =
-      (level === "directory" || level === "branches") &&
-      (sizeBytes <= ALWAYS_VERIFIED_BYTES || sizeBytes < pagesCount * pageBytes);
-    try {
-      yield* verifyLmdbFile(file, isRaised ? "pages" : level);
-    } catch (error) {
-      const isLive =
-        error instanceof CorruptionError && readMeta(file).transactionId !== transactionId;
-      if (!isLive) throw error;
-    }
-  } finally {
-    file.close();
+    yield* verifyLmdbFile(file, isRaised ? "pages" : level);
+  } catch (error) {
+    const isLive =
+      error instanceof CorruptionError && readMeta(file).transactionId !== transactionId;
+    if (!isLive) throw error;
   }
 }
 

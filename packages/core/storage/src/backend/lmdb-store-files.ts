@@ -14,6 +14,7 @@
 import { basename, dirname, join } from "node:path";
 import { finishSteps } from "@kvorum/store";
 import type { FileSystem } from "../file-system.ts";
+import { Mark } from "../small-files.ts";
 import { writeAgain } from "./engine-failure.ts";
 import { checkLmdbFileIncrementally } from "./lmdb-file.ts";
 
@@ -55,8 +56,7 @@ export class LmdbStoreFiles {
 
   /** Durably records that corruption was found. @throws StorageError */
   markDamaged(): void {
-    if (!this.#isMarkedDamaged) this.fileSystem.open(this.path + DAMAGED_SUFFIX, "create").close();
-    this.syncNames();
+    new Mark(this.fileSystem, this.path + DAMAGED_SUFFIX).write();
   }
 
   get #wasLeftOpen(): boolean {
@@ -111,14 +111,10 @@ export class LmdbStoreFiles {
 
   /** Makes a copy durable. */
   async sync(copyPath: string): Promise<void> {
-    const file = this.fileSystem.open(copyPath, "write");
-    try {
-      await new Promise<void>((resolve, reject) => {
-        file.syncAsync((error) => (error === null ? resolve() : reject(error)));
-      });
-    } finally {
-      file.close();
-    }
+    using file = this.fileSystem.open(copyPath, "write");
+    await new Promise<void>((resolve, reject) => {
+      file.syncAsync((error) => (error === null ? resolve() : reject(error)));
+    });
   }
 
   /** Whether a copy is certain to be still at its own path. */

@@ -218,6 +218,7 @@ export class MemoryBackend implements Backend {
       count: (bucket) => tables.of(bucket).count,
       // The copy is simply garbage-collected.
       close: () => {},
+      [Symbol.dispose]: () => {},
     };
   }
 

@@ -4,9 +4,9 @@
  */
 
 import { join } from "node:path";
-import { utf8ToBytes } from "@kvorum/base";
 import { isOutOfSpace } from "../errors.ts";
 import type { FileSystem } from "../file-system.ts";
+import { writeUnsynced } from "../small-files.ts";
 
 const README_FILE = "db.README";
 
@@ -27,13 +27,7 @@ export function writeStoreReadme(fileSystem: FileSystem, directory: string): voi
   const path = join(directory, README_FILE);
   if (fileSystem.status(path)?.sizeBytes === README.length) return;
   try {
-    fileSystem.remove(path);
-    const file = fileSystem.open(path, "create");
-    try {
-      file.write(0, utf8ToBytes(README));
-    } finally {
-      file.close();
-    }
+    writeUnsynced(fileSystem, path, README);
   } catch (error) {
     // A member must be able to start on a full disk. The next startup tries again.
     if (!isOutOfSpace(error)) throw error;

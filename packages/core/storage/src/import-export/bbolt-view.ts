@@ -55,4 +55,8 @@ export class BboltView implements BackendView {
 
   /** No-op: the caller that opened the file closes it. */
   close(): void {}
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

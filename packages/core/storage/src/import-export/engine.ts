@@ -132,11 +132,9 @@ function lmdbCopies(fileSystem: FileSystem, timers: Timers): StoreCopies {
       return verifiedCopy(await backend.copy(path), backend.path);
     },
     take: async ({ path, directory, signal }) => {
-      const file = fileSystem.open(path, "read");
-      try {
+      {
+        using file = fileSystem.open(path, "read");
         for (const _ of verifyLmdbFile(file, "records")) await yieldOrAbort({ timers, signal });
-      } finally {
-        file.close();
       }
       const appliedIndex = await appliedIndexOf(path);
       fileSystem.remove(path + LOCK_SUFFIX);

@@ -121,14 +121,12 @@ export function twoStoresError(
 
 /** Returns the database's applied index, or 0 if it was never used or is unreadable. */
 function appliedIndexOf(fileSystem: FileSystem, path: string): number {
-  const file = fileSystem.open(path, "read");
+  using file = fileSystem.open(path, "read");
   try {
     return new BboltView(new BboltReader(file)).appliedIndex;
   } catch (error) {
     if (error instanceof CorruptionError) return 0;
     throw error;
-  } finally {
-    file.close();
   }
 }
 

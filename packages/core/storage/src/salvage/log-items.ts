@@ -36,23 +36,27 @@ export function* readLogItems(
   const buffer = newBuffer();
   let crc = 0;
   for (const [i, { name, sequence }] of segments.entries()) {
-    const file = fileSystem.open(join(directory, name), "read");
-    try {
-      const reader = new SegmentReader(file, { crc: 0, buffer, isLast: i === segments.length - 1 });
-      const isIntact: boolean = yield* readSegment(reader, checks, {
-        path: file.path,
-        sequence,
-        crc,
-      });
-      // An empty segment leaves the checksum unchanged, so that its successor reports the gap.
-      crc = isIntact ? reader.crc || crc : 0;
-    } catch (thrown) {
-      const error = corruptionOf(thrown);
-      if (error === null) throw thrown;
-      yield { kind: "corruption", error, sequence };
-      crc = 0;
-    } finally {
-      file.close();
+    {
+      using file = fileSystem.open(join(directory, name), "read");
+      try {
+        const reader = new SegmentReader(file, {
+          crc: 0,
+          buffer,
+          isLast: i === segments.length - 1,
+        });
+        const isIntact: boolean = yield* readSegment(reader, checks, {
+          path: file.path,
+          sequence,
+          crc,
+        });
+        // An empty segment leaves the checksum unchanged, so that its successor reports the gap.
+        crc = isIntact ? reader.crc || crc : 0;
+      } catch (thrown) {
+        const error = corruptionOf(thrown);
+        if (error === null) throw thrown;
+        yield { kind: "corruption", error, sequence };
+        crc = 0;
+      }
     }
     yield { kind: "segment" };
   }

@@ -204,13 +204,9 @@ export class SnapshotFiles {
    */
   saveChecksums(path: string, checksums: Uint8Array): void {
     this.#fileSystem.remove(path + CHECKSUMS_SUFFIX);
-    const file = this.#fileSystem.open(path + CHECKSUMS_SUFFIX, "create");
-    try {
-      file.write(0, checksums);
-      file.sync();
-    } finally {
-      file.close();
-    }
+    using file = this.#fileSystem.open(path + CHECKSUMS_SUFFIX, "create");
+    file.write(0, checksums);
+    file.sync();
   }
 
   /**
@@ -220,17 +216,9 @@ export class SnapshotFiles {
    */
   checkDatabase(path: string): void {
     if (this.#fileSystem.status(path + CHECKSUMS_SUFFIX) === null) return;
-    const file = this.#fileSystem.open(path, "read");
-    try {
-      const checksums = this.#fileSystem.open(path + CHECKSUMS_SUFFIX, "read");
-      try {
-        checkBlocks(file, checksums);
-      } finally {
-        checksums.close();
-      }
-    } finally {
-      file.close();
-    }
+    using file = this.#fileSystem.open(path, "read");
+    using checksums = this.#fileSystem.open(path + CHECKSUMS_SUFFIX, "read");
+    checkBlocks(file, checksums);
   }
 
   /** Returns the path for a bbolt database received from the leader for the snapshot at `index`. */
@@ -277,20 +265,16 @@ function nameOf({ term, index }: SnapshotMarker): string {
 
 /** Returns the snapshot in a file, or the reason why the file is invalid. */
 export function readSnapshotFile(fileSystem: FileSystem, path: string): raftpb.Snapshot | string {
-  const file = fileSystem.open(path, "read");
-  try {
-    const sizeBytes = file.sizeBytes();
-    if (sizeBytes > SNAPSHOT_FILE_BYTES) {
-      throw new StorageError("read-failed", {
-        action: "read",
-        path,
-        cause: new Error(`${sizeBytes} bytes exceed the maximum snapshot file size`),
-      });
-    }
-    return decodeSnapshotFile(file.read(0, sizeBytes));
-  } finally {
-    file.close();
+  using file = fileSystem.open(path, "read");
+  const sizeBytes = file.sizeBytes();
+  if (sizeBytes > SNAPSHOT_FILE_BYTES) {
+    throw new StorageError("read-failed", {
+      action: "read",
+      path,
+      cause: new Error(`${sizeBytes} bytes exceed the maximum snapshot file size`),
+    });
   }
+  return decodeSnapshotFile(file.read(0, sizeBytes));
 }
 
 export function decodeSnapshotFile(content: Uint8Array): raftpb.Snapshot | string {

@@ -605,6 +605,10 @@ class SimulatedFile implements OpenFile {
     this.#record((file) => file.close());
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   #finishSync(count: number): void {
     this.#disk.count("sync");
     const fault = this.#disk.fault?.("sync", this.path) ?? null;

@@ -139,25 +139,25 @@ export class CommittedLogReader {
     }
     const position = this.#position;
     const successor = segments.find(({ sequence }) => sequence > segment.sequence);
-    const file = this.#fileSystem.open(join(this.#directory, segment.name), "read");
-    try {
-      const reader = new SegmentReader(file, { crc: position.crc, isLast: !successor });
-      reader.offset = position.offset;
-      while (reader.next()) {
-        const isHeader = reader.recordOffset <= METADATA_OFFSET;
-        if (!isHeader && reader.data !== null && !this.#take(reader.type, reader.data, limit)) {
-          const at = { file: file.path, offset: reader.recordOffset };
-          throw new CorruptionError("wal: a record does not match its type", at);
+    {
+      using file = this.#fileSystem.open(join(this.#directory, segment.name), "read");
+      try {
+        const reader = new SegmentReader(file, { crc: position.crc, isLast: !successor });
+        reader.offset = position.offset;
+        while (reader.next()) {
+          const isHeader = reader.recordOffset <= METADATA_OFFSET;
+          if (!isHeader && reader.data !== null && !this.#take(reader.type, reader.data, limit)) {
+            const at = { file: file.path, offset: reader.recordOffset };
+            throw new CorruptionError("wal: a record does not match its type", at);
+          }
+          this.#scannedBytes += reader.offset - position.offset;
+          position.offset = reader.offset;
+          position.crc = reader.crc;
+          if (this.#isSatisfied(limit, maxBytes)) return false;
         }
-        this.#scannedBytes += reader.offset - position.offset;
-        position.offset = reader.offset;
-        position.crc = reader.crc;
-        if (this.#isSatisfied(limit, maxBytes)) return false;
+      } catch (error) {
+        if (!(error instanceof TornRecordError)) throw error;
       }
-    } catch (error) {
-      if (!(error instanceof TornRecordError)) throw error;
-    } finally {
-      file.close();
     }
     if (successor === undefined) return false;
     this.#hasGap = successor.sequence !== segment.sequence + 1;

@@ -94,6 +94,10 @@ export class LockedLog {
   close(): void {
     this.#lastSegment.close();
   }
+
+  [Symbol.dispose](): void {
+    this.#lastSegment[Symbol.dispose]();
+  }
 }
 
 /** Reads as few segments as `likelyStarts` allows. The last snapshot is that of the whole log. */
@@ -145,7 +149,6 @@ export function readWalSnapshots(options: {
   directory: string;
   onRepair?: (repair: Repair) => void;
 }): SnapshotRecords {
-  const log = LockedLog.open(options);
-  log.close();
+  using log = LockedLog.open(options);
   return log.records;
 }

@@ -269,40 +269,36 @@ function* walkSegments(
   let offset = 0;
   const last = options.segments.length - 1;
   for (let i = 0; i <= last; i++) {
-    const file = options.fileSystem.open(
+    using file = options.fileSystem.open(
       join(options.directory, options.segments[i]!.name),
       "read",
     );
-    try {
-      const reader = new SegmentReader(file, { ...options, crc, isLast: i === last });
-      record.file = file.path;
-      record.sequence = options.segments[i]!.sequence;
-      let count = 0;
-      while (reader.next()) {
-        record.type = reader.type;
-        record.previousCrc = record.crc;
-        record.crc = reader.crc;
-        record.offset = reader.recordOffset;
-        const position = count++;
-        const isChecksum = reader.type === RecordType.crc;
-        if (position < 2 && isChecksum !== (position === 0)) {
-          throw record.damage("wal: a segment does not begin with one crc record");
-        }
-        if (position === 1 && reader.type !== RecordType.metadata) {
-          throw record.damage("wal: a segment does not begin with its metadata");
-        }
-        if ((reader.data === null) !== isChecksum) {
-          throw record.damage(`wal: unexpected content of a record of type ${reader.type}`);
-        }
-        if (reader.data === null) continue;
-        record.data = reader.data;
-        visit(record);
+    const reader = new SegmentReader(file, { ...options, crc, isLast: i === last });
+    record.file = file.path;
+    record.sequence = options.segments[i]!.sequence;
+    let count = 0;
+    while (reader.next()) {
+      record.type = reader.type;
+      record.previousCrc = record.crc;
+      record.crc = reader.crc;
+      record.offset = reader.recordOffset;
+      const position = count++;
+      const isChecksum = reader.type === RecordType.crc;
+      if (position < 2 && isChecksum !== (position === 0)) {
+        throw record.damage("wal: a segment does not begin with one crc record");
       }
-      crc = reader.crc;
-      offset = reader.offset;
-    } finally {
-      file.close();
+      if (position === 1 && reader.type !== RecordType.metadata) {
+        throw record.damage("wal: a segment does not begin with its metadata");
+      }
+      if ((reader.data === null) !== isChecksum) {
+        throw record.damage(`wal: unexpected content of a record of type ${reader.type}`);
+      }
+      if (reader.data === null) continue;
+      record.data = reader.data;
+      visit(record);
     }
+    crc = reader.crc;
+    offset = reader.offset;
     yield;
   }
   return { crc, offset };

@@ -40,14 +40,10 @@ export function purgeSegments(options: {
   const removed: string[] = [];
   for (const segment of segments.slice(0, Math.max(0, segments.length - keep))) {
     const path = join(directory, segment.name);
-    const file = fileSystem.open(path, "write");
-    try {
-      if (!file.lock()) break;
-      fileSystem.remove(path);
-      removed.push(segment.name);
-    } finally {
-      file.close();
-    }
+    using file = fileSystem.open(path, "write");
+    if (!file.lock()) break;
+    fileSystem.remove(path);
+    removed.push(segment.name);
   }
   return removed;
 }

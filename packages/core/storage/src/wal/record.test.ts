@@ -44,6 +44,7 @@ function fileOf(bytes: Uint8Array): OpenFile {
     lock: unused,
     unlock: unused,
     close: () => {},
+    [Symbol.dispose]: () => {},
   };
 }
 

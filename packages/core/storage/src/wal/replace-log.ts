@@ -34,12 +34,10 @@ export function replaceLog(options: {
   writer.state({ term: snapshot.term, vote: 0n, commit: snapshot.index });
   const draft = join(directory, FIRST_SEGMENT_DRAFT);
   fileSystem.remove(draft);
-  const file = fileSystem.open(draft, "create");
-  try {
+  {
+    using file = fileSystem.open(draft, "create");
     file.write(0, writer.bytes, writer.length);
     file.sync();
-  } finally {
-    file.close();
   }
 
   const first = join(directory, segmentName({ sequence: 0, index: 0 }).name);

@@ -339,6 +339,10 @@ export class ProcessFile implements OpenFile {
     if (this.#process.isAlive) this.#file.close();
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   #point(point: string): void {
     this.#disk.point(this.#process, point);
   }

@@ -137,12 +137,10 @@ export class OfflineStore implements ReplayState {
 
   /** Writes a file in the format of `etcdctl snapshot save`. `path` must not exist. */
   async exportSnapshot(path: string, signal?: AbortSignal): Promise<void> {
-    const view = this.backend.openView();
-    try {
+    {
+      using view = this.backend.openView();
       await exportBbolt({ view, fileSystem, path, timers: unreferencedTimers, signal });
       for (const chunk of v2Trailer(view)) await appendFile(path, chunk);
-    } finally {
-      view.close();
     }
     const hash = createHash("sha256");
     for await (const chunk of createReadStream(path)) hash.update(chunk);

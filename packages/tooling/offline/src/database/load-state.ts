@@ -64,6 +64,7 @@ export function checkStateWithoutKeys(database: DatabaseFile): void {
       },
       count: (bucket) => (isHidden(bucket) ? 0 : view.count(bucket)),
       close: () => {},
+      [Symbol.dispose]: () => {},
     },
   });
 }

@@ -261,17 +261,13 @@ async function checkExport(
   ports: { fileSystem: FileSystem; timers: Timers },
   written: { view: Pick<LmdbBackend, "scan">; path: string },
 ): Promise<void> {
-  const file = ports.fileSystem.open(written.path, "read");
-  try {
-    const reader = new BboltReader(file);
-    runToEnd(validateBbolt(reader));
-    const checksums = await databaseChecksums(reader, ports.timers);
-    const differing = await differingBuckets(written.view, checksums, ports.timers);
-    if (differing.length === 0) return;
-    throw new HandBackError(`${written.path} does not match the store: ${differing}`);
-  } finally {
-    file.close();
-  }
+  using file = ports.fileSystem.open(written.path, "read");
+  const reader = new BboltReader(file);
+  runToEnd(validateBbolt(reader));
+  const checksums = await databaseChecksums(reader, ports.timers);
+  const differing = await differingBuckets(written.view, checksums, ports.timers);
+  if (differing.length === 0) return;
+  throw new HandBackError(`${written.path} does not match the store: ${differing}`);
 }
 
 // Log --------------------------------------------------------------------------------------------

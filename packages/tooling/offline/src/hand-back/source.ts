@@ -68,18 +68,11 @@ async function copyFile(
   fileSystem: FileSystem,
   paths: { from: string; to: string },
 ): Promise<void> {
-  const from = fileSystem.open(paths.from, "read");
-  try {
-    const to = fileSystem.open(paths.to, "create");
-    try {
-      const sizeBytes = from.sizeBytes();
-      for (let at = 0; at < sizeBytes; at += COPY_CHUNK_BYTES) {
-        to.write(at, from.read(at, Math.min(COPY_CHUNK_BYTES, sizeBytes - at)));
-      }
-    } finally {
-      to.close();
-    }
-  } finally {
-    from.close();
+  using from = fileSystem.open(paths.from, "read");
+  using to = fileSystem.open(paths.to, "create");
+  const sizeBytes = from.sizeBytes();
+  for (let at = 0; at < sizeBytes; at += COPY_CHUNK_BYTES) {
+    to.write(at, from.read(at, Math.min(COPY_CHUNK_BYTES, sizeBytes - at)));
   }
+  to.close();
 }

@@ -20,25 +20,21 @@ export function verifySnapshotChecksum(options: {
   readonly isOptional?: boolean;
   readonly onProgress: (doneBytes: number) => void;
 }): void {
-  const file = options.fileSystem.open(options.path, "read");
-  try {
-    const sizeBytes = file.sizeBytes();
-    if (options.isOptional === true && sizeBytes % SECTOR_BYTES === 0) return;
-    if (sizeBytes % SECTOR_BYTES !== CHECKSUM_BYTES) {
-      throw new RestoreError("snapshot missing hash but --skip-hash-check=false");
-    }
-    const hash = createHash("sha256");
-    const end = sizeBytes - CHECKSUM_BYTES;
-    const buffer = new Uint8Array(CHUNK_BYTES);
-    for (let at = 0; at < end; at += CHUNK_BYTES) {
-      hash.update(file.read(at, Math.min(CHUNK_BYTES, end - at), buffer));
-      options.onProgress(at);
-    }
-    const expected = file.read(end, CHECKSUM_BYTES);
-    const actual = hash.digest();
-    if (equalBytes(expected, actual)) return;
-    throw new RestoreError(`expected sha256 [${expected.join(" ")}], got [${actual.join(" ")}]`);
-  } finally {
-    file.close();
+  using file = options.fileSystem.open(options.path, "read");
+  const sizeBytes = file.sizeBytes();
+  if (options.isOptional === true && sizeBytes % SECTOR_BYTES === 0) return;
+  if (sizeBytes % SECTOR_BYTES !== CHECKSUM_BYTES) {
+    throw new RestoreError("snapshot missing hash but --skip-hash-check=false");
   }
+  const hash = createHash("sha256");
+  const end = sizeBytes - CHECKSUM_BYTES;
+  const buffer = new Uint8Array(CHUNK_BYTES);
+  for (let at = 0; at < end; at += CHUNK_BYTES) {
+    hash.update(file.read(at, Math.min(CHUNK_BYTES, end - at), buffer));
+    options.onProgress(at);
+  }
+  const expected = file.read(end, CHECKSUM_BYTES);
+  const actual = hash.digest();
+  if (equalBytes(expected, actual)) return;
+  throw new RestoreError(`expected sha256 [${expected.join(" ")}], got [${actual.join(" ")}]`);
 }
