@@ -99,9 +99,16 @@ export class Member {
     bootstrap: Bootstrap | null,
     events: MemberEvents,
   ): Promise<Member> {
-    await prepareData(settings, directories, environment);
+    const { takenOver } = await prepareData(settings, directories, environment);
     const failure = new Failure();
-    const disk = await openDisk(settings, directories, environment, bootstrap, failure.report);
+    const disk = await openDisk(
+      settings,
+      directories,
+      environment,
+      bootstrap,
+      failure.report,
+      takenOver,
+    );
     return new Member({ settings, disk, environment, bootstrap, events, failure });
   }
 

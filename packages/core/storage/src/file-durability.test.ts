@@ -183,7 +183,7 @@ test("the startup after a failed sync makes the store's cached pages durable", (
 
 test("a takeover renames Go's database only after the new store's name is durable", async () => {
   const fixture = await realDirectory();
-  await takeOverDatabase({ ...fixture, timers });
+  await takeOverDatabase({ ...fixture, timers, readRevisions: async () => {} });
   assert.deepEqual(fixture.operations, [
     "sync tmp-import/kvorum.mdb",
     "rename to kvorum.mdb",

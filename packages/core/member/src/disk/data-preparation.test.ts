@@ -177,7 +177,7 @@ const twoMembers = encodeSnapshotTree({
   clusterVersion: "3.4.0",
 });
 
-const environment = { fileSystem, clock: timers, timers, engine, logger };
+const environment = { fileSystem, clock: timers, timers, engine, logger, hashSeed: 1 };
 
 async function withStore<T>(dataDir: string, read: (backend: Backend) => T): Promise<T> {
   const backend = engine.open({
@@ -233,7 +233,8 @@ test("prepareData() imports membership and configuration as of the database's ap
     },
   });
   const prepared = await prepareData(settings, places, environment);
-  assert.deepEqual(prepared, { takenOver: { appliedIndex: 8 }, installed: null });
+  assert.deepEqual([prepared.takenOver?.appliedIndex, prepared.installed], [8, null]);
+  assert.equal(prepared.takenOver?.keyIndex.index.liveCount, 1);
   await withStore(places.dataDir, (backend) => {
     assert.deepEqual(readMembership(backend), {
       members: [member(1n, "one"), member(3n)],
@@ -472,7 +473,7 @@ test("prepareData() skips attributes that are not valid JSON", async () => {
     consistentIndex: 3,
   });
   const { takenOver } = await prepareData(settings, places, environment);
-  assert.deepEqual(takenOver, { appliedIndex: 3 });
+  assert.equal(takenOver?.appliedIndex, 3);
 });
 
 test("prepareData() rejects unknown buckets, and changes nothing", async () => {
@@ -504,9 +505,7 @@ test("prepareData() rejects a database whose WAL is missing or whose member is r
   fs.renameSync(walDirectory, `${walDirectory}-elsewhere`);
   await assert.rejects(prepareData(settings, places, environment), /no WAL found in .*wal/);
   const elsewhere = { ...places, walDir: `${walDirectory}-elsewhere` };
-  assert.deepEqual((await prepareData(settings, elsewhere, environment)).takenOver, {
-    appliedIndex: 2,
-  });
+  assert.equal((await prepareData(settings, elsewhere, environment)).takenOver?.appliedIndex, 2);
 });
 
 test("prepareData() rejects a database with one WAL in the default location and another in --wal-dir", async () => {
@@ -535,7 +534,7 @@ test("prepareData() uses --wal-dir if the default location holds an old copy of 
       fs.cpSync(join(old.dataDir, "member", "wal"), beside, { recursive: true });
     }
     const { takenOver } = await prepareData(settings, { ...places, walDir }, environment);
-    assert.deepEqual(takenOver, { appliedIndex: 2 }, leftover);
+    assert.equal(takenOver?.appliedIndex, 2, leftover);
   }
 });
 
@@ -699,7 +698,7 @@ test("prepareData() restarts or completes after a crash at any disk mutation", a
     fs.cpSync(template, dataDir, { recursive: true });
     const places = { dataDir, walDir: null };
     const dying = failingAt(change);
-    const ports = { fileSystem: dying.fileSystem, clock: timers, timers };
+    const ports = { fileSystem: dying.fileSystem, clock: timers, timers, hashSeed: 1 };
     const attempt = prepareData(settings, places, {
       ...ports,
       logger,
@@ -733,4 +732,14 @@ test("prepareData() restarts or completes after a crash at any disk mutation", a
     assert.deepEqual(names.sort(), ["db.README", "db.imported", "kvorum.mdb", "kvorum.mdb-lock"]);
   }
   assert.ok(seen.before > 5 && seen.after > 2, JSON.stringify(seen));
+});
+
+test("a Go database with a record that cannot be read is left unchanged", async () => {
+  const places = await goDirectory({
+    entries: [adds(member(1n))],
+    consistentIndex: 1,
+    fill: (backend) => backend.putRevision(3, 0, false, Uint8Array.of(0xff)),
+  });
+  await assert.rejects(prepareData(settings, places, environment), /a stored record is malformed/);
+  assert.deepEqual(fs.readdirSync(join(places.dataDir, "member", "snap")), ["db"]);
 });

@@ -21,14 +21,18 @@ import type { MemberDirectories } from "../common/member-options.ts";
 import { setAsideEmptyGoDatabase } from "./empty-go-database.ts";
 import { takeOverGoMember } from "./go-take-over.ts";
 import { LOST_LOG_ADVICE } from "./lost-tail.ts";
-import type { PreparationEnvironment, PreparationSettings } from "./preparation-task.ts";
+import type {
+  ImportedIndex,
+  PreparationEnvironment,
+  PreparationSettings,
+} from "./preparation-task.ts";
 import { installReceived } from "./received-database.ts";
 import { recover } from "./recovery.ts";
 import { RecoveryIntentFile } from "./recovery-intent.ts";
 
 export interface PreparedData {
   /** Set if this call imported a Go member's database. */
-  readonly takenOver: { readonly appliedIndex: number } | null;
+  readonly takenOver: ImportedIndex | null;
   /** Set if this call installed a database received from the leader. */
   readonly installed: { readonly snapshotIndex: number } | null;
 }

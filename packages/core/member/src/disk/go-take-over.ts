@@ -30,13 +30,16 @@ import {
   type MembershipState,
   readMembership,
   type StoredConfState,
+  type StoredIndex,
   writeKeyspaceImage,
 } from "@kvorum/store";
 import { DEFAULT_QUOTA_BYTES } from "../common/member-options.ts";
 import { type DatabaseFacts, readDatabaseFacts } from "./database-facts.ts";
+import { loadIndex } from "./long-steps.ts";
 import { replayMembership, UnsupportedEntry } from "./membership-replay.ts";
 import { PeerReleaseFile } from "./peer-release-file.ts";
 import {
+  type ImportedIndex,
   type PreparationSettings,
   type PreparationTask,
   storedConfState,
@@ -47,9 +50,7 @@ import {
  * Imports the database. Returns null if an earlier startup had already completed the import except
  * for the final renames.
  */
-export async function takeOverGoMember(
-  task: PreparationTask,
-): Promise<{ readonly appliedIndex: number } | null> {
+export async function takeOverGoMember(task: PreparationTask): Promise<ImportedIndex | null> {
   const { directory, snapshotFiles, environment } = task;
   const { fileSystem, engine, timers, logger } = environment;
   const { snapDirectory, walDirectory } = directory;
@@ -91,12 +92,16 @@ export async function takeOverGoMember(
     "snapshot-index": plan.snapshotIndex,
     "consistent-index": plan.applied.index,
   });
+  let keyIndex!: StoredIndex;
   const { pairsCount } = await takeOverDatabase({
     directory: snapDirectory,
     fileSystem,
     timers,
     engine,
     source: plan.source,
+    readRevisions: async (view) => {
+      keyIndex = await loadIndex(view, plan.source, environment);
+    },
     amend: async (backend) => {
       amend(backend, plan, task);
       await checkQuota(backend, plan.source, task);
@@ -110,7 +115,7 @@ export async function takeOverGoMember(
     records: pairsCount,
     "consistent-index": plan.applied.index,
   });
-  return { appliedIndex: plan.applied.index };
+  return { appliedIndex: plan.applied.index, keyIndex };
 }
 
 /**

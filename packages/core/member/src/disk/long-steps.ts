@@ -101,14 +101,13 @@ export async function openVerifiedBackend(
   return engine.open({ isVerified: verification !== undefined, directory, ...hooks });
 }
 
-/** Loads the key index of the store at path `file` from `view`, and closes the view. */
+/** Loads the key index of the store at path `file` from `view`. */
 export async function loadIndex(
   view: BackendView,
   file: string,
   environment: StepEnvironment & Pick<MemberEnvironment, "hashSeed">,
   signal?: AbortSignal,
 ): Promise<StoredIndex> {
-  using _closed = view;
   const expected = { count: view.count("key"), file };
   const work = loadKeyIndex(view, {
     crc32c: fastCrc32c,

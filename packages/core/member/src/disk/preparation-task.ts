@@ -3,7 +3,12 @@
 import { CorruptionError } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import type { DataDirectory, SnapshotFiles, SnapshotMarker } from "@kvorum/storage";
-import { decodeSnapshotTree, type SnapshotTree, type StoredConfState } from "@kvorum/store";
+import {
+  decodeSnapshotTree,
+  type SnapshotTree,
+  type StoredConfState,
+  type StoredIndex,
+} from "@kvorum/store";
 import type { MemberEnvironment, MemberSettings } from "../common/member-options.ts";
 
 export type PreparationSettings = Pick<
@@ -12,8 +17,14 @@ export type PreparationSettings = Pick<
 >;
 export type PreparationEnvironment = Pick<
   MemberEnvironment,
-  "fileSystem" | "engine" | "clock" | "timers" | "logger" | "passwordHasher"
+  "fileSystem" | "engine" | "clock" | "timers" | "logger" | "passwordHasher" | "hashSeed"
 >;
+
+/** The key index that an import has built, and the applied index of its store. */
+export interface ImportedIndex {
+  readonly keyIndex: StoredIndex;
+  readonly appliedIndex: number;
+}
 
 export interface PreparationTask {
   readonly directory: DataDirectory;

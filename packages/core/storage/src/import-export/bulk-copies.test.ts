@@ -27,7 +27,7 @@ import { checkPowerLosses } from "../testing/power-losses.ts";
 import { temporaryDirectories } from "../testing/real-files.ts";
 import { BboltStream, exportBbolt } from "./bbolt-export.ts";
 import { BboltView } from "./bbolt-view.ts";
-import { differingBuckets, importBbolt, loadRevisions } from "./exchange.ts";
+import { importBbolt, loadRevisions } from "./exchange.ts";
 
 const freshDirectory = temporaryDirectories("bulk-copies");
 const fileSystem = new NodeFileSystem();
@@ -105,19 +105,11 @@ test("loadRevisions() writes a tree that LMDB can read, change and compact, for 
         fileSystem,
         timers,
       });
-      assert.equal(loaded.recordsCount, sizes.length);
+      assert.equal(loaded, sizes.length);
       assert.equal(verifyFile(path, "records").leaked, 0);
       const backend = openStore(directory);
       const expected = recordsOf(view);
       assert.deepEqual(recordsOf(backend), expected);
-      assert.deepEqual(
-        await differingBuckets(backend, new Map([["key", loaded.checksum]]), timers),
-        [],
-      );
-      assert.deepEqual(
-        await differingBuckets(backend, new Map([["key", loaded.checksum + 1]]), timers),
-        ["key"],
-      );
 
       for (let i = 0; i < sizes.length; i += 2) {
         backend.delete("key", revisionKey({ main: i + 2, sub: 0, tombstone: i % 7 === 3 }));

@@ -17,7 +17,7 @@ const freshDirectory = temporaryDirectories("take-over");
 const fileSystem = new NodeFileSystem();
 const timers = new FakeTime({ isSoonReal: true });
 const engine = lmdbEngine({ nowMs: () => 0, fileSystem, timers });
-const ports = { fileSystem, timers, engine };
+const ports = { fileSystem, timers, engine, readRevisions: async () => {} };
 
 async function writeDatabase(path: string, count: number): Promise<void> {
   const backend = new MemoryBackend();

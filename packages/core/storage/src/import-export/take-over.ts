@@ -10,7 +10,7 @@
 
 import { join } from "node:path";
 import { CorruptionError, shellWord, type Timers } from "@kvorum/base";
-import type { Amendment, ImportResult } from "../backend/backend-port.ts";
+import type { Amendment, BackendView, ImportResult } from "../backend/backend-port.ts";
 import { OFFLINE_GATE } from "../backend/backend-port.ts";
 import { LMDB_FILE } from "../backend/lmdb-store-files.ts";
 import { BboltReader } from "../bbolt/reader.ts";
@@ -32,6 +32,11 @@ export interface TakeOverOptions {
    * the leader but had not yet replaced `db` with it.
    */
   readonly source?: string;
+  /**
+   * Must read all of bucket `key`, which verifies the records against the checksums and the count of
+   * the source file. The caller can build its key index in the same pass.
+   */
+  readonly readRevisions: (view: BackendView) => Promise<void>;
   /** A hook that runs after the new store has been verified to match the file. */
   readonly amend?: Amendment;
 }
@@ -61,6 +66,10 @@ export async function takeOverDatabase(options: TakeOverOptions): Promise<Import
       if (differing.length > 0) {
         const what = `the copy of ${differing.join(", ")} does not match the source file`;
         throw new CorruptionError(what, { file: path, offset: -1 });
+      }
+      {
+        using view = backend.openView();
+        await options.readRevisions(view);
       }
       await amend?.(backend, imported);
     },
