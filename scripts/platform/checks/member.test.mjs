@@ -56,7 +56,7 @@ test("a member keeps serving while another program has its store open", async (t
 
 if (process.platform === "linux") {
   test("a member serves gRPC through I/O threads, and HTTP/1.1 on the same port", async (t) => {
-    const member = await (await Member.create(t)).start("--io-threads=2");
+    const member = await startMember(t, "--io-threads=2");
     await member.fill(20, 100_000);
     assert.equal(await member.count(), 20);
   });

@@ -1,6 +1,7 @@
 /** The list of scenarios. */
 
 import { backupScenario } from "./scenarios/backup.ts";
+import { capacityScenarios } from "./scenarios/capacity.ts";
 import { catchUpScenarios } from "./scenarios/catch-up.ts";
 import { clientLibrariesScenario } from "./scenarios/client-libraries.ts";
 import { consoleScenario } from "./scenarios/console.ts";
@@ -43,6 +44,7 @@ import { writeOverloadScenarios } from "./scenarios/write-overload.ts";
 import { surveyScenarios } from "./survey/all-suites.ts";
 
 export const allScenarios: readonly Scenario[] = [
+  ...capacityScenarios,
   ...everydayScenarios,
   ...controlPlaneScenarios,
   ...mutualTlsScenarios,

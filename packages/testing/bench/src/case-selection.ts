@@ -25,6 +25,8 @@ export const DISK_CASES: readonly string[] = [
  * in case a run reaches its time limit.
  */
 export const DEFAULT_CASES: readonly string[] = [
+  "per core",
+  "model of four cores",
   "everyday load",
   "control plane",
   "control plane on ext4",

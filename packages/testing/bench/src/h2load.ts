@@ -112,7 +112,7 @@ export function summarize(output: string, log: string): LoadResult {
   };
 }
 
-function grpcFrame(message: Uint8Array): Uint8Array {
+export function grpcFrame(message: Uint8Array): Uint8Array {
   const framed = Buffer.alloc(5 + message.length);
   framed.writeUInt32BE(message.length, 1);
   framed.set(message, 5);

@@ -283,7 +283,7 @@ function checkSocketLoad({ windowSeconds }: Evidence, report: Report, member: Re
   // The threads serve only HTTP/2, so gRPC messages must account for the load.
   const messagesPerSecond =
     (increase(member, "calls") + increase(member, "events")) / windowSeconds;
-  const isSaturated = busy >= 0.8 && system >= 0.25 * busy && messagesPerSecond >= 2000;
+  const isSaturated = busy >= 0.8 && system >= 0.15 * busy && messagesPerSecond >= 2000;
   if (ioThreads !== 0 || !isSaturated || descriptors < 100 || idle < 1.5) return;
   const count = Math.min(3, Math.round(idle));
   report.find({

@@ -1,6 +1,14 @@
 /** Limits the CPU time of processes with cgroups, as a container runtime does. */
 
-import { accessSync, constants, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import {
+  accessSync,
+  constants,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 
 const V1_ROOT = "/sys/fs/cgroup/cpu";
@@ -16,14 +24,19 @@ export function cpuLimitsRoot(): string | null {
   return hasV2 ? V2_ROOT : null;
 }
 
+/** Whether single threads can be limited too. */
+export const canLimitThreads = (): boolean => cpuLimitsRoot() === V1_ROOT;
+
 /**
  * Runs `work` while each process is limited to `cores`. The processes get a high weight, so that
  * other load on the host does not keep them below their limit. Afterwards they are in the root cgroup.
+ * @param threadCores - a further limit for each thread. It requires `canLimitThreads`.
  */
 export async function withCpuLimits<Result>(
   pids: readonly number[],
   cores: number,
   work: () => Promise<Result>,
+  { threadCores }: { readonly threadCores?: number | undefined } = {},
 ): Promise<Result> {
   const root = cpuLimitsRoot()!;
   const quotaUs = Math.round(cores * PERIOD_US);
@@ -39,6 +52,20 @@ export async function withCpuLimits<Result>(
       groups.push(group);
       for (const [file, value] of Object.entries({ ...settings, "cgroup.procs": pid })) {
         writeFileSync(join(group, file), String(value));
+      }
+      if (threadCores === undefined) continue;
+      for (const thread of readdirSync(`/proc/${pid}/task`)) {
+        const child = join(group, thread);
+        mkdirSync(child);
+        groups.unshift(child);
+        writeFileSync(join(child, "cpu.cfs_period_us"), String(PERIOD_US));
+        writeFileSync(join(child, "cpu.cfs_quota_us"), String(Math.round(threadCores * PERIOD_US)));
+        try {
+          writeFileSync(join(child, "tasks"), thread);
+        } catch (error) {
+          const hasExited = (error as NodeJS.ErrnoException).code === "ESRCH";
+          if (!hasExited) throw error;
+        }
       }
     }
     return await work();
