@@ -20,6 +20,7 @@ import {
   MIN_TAKEOVER_MS,
   STATUS_ERROR_CHARACTERS,
   TAKEOVER_INTERVALS,
+  USUAL_SYNC_MS,
   VACANCY_POLL_MS,
 } from "./limits.ts";
 
@@ -261,6 +262,7 @@ export class Backups {
     const { location, segmentIntervalMs } = this.#settings;
     const idleMs = clock.monotonicMs() - this.#progressMs;
     const isStalled = idleMs > this.#takeoverMs + segmentIntervalMs;
+    const isDelayed = this.#isWriter && idleMs > segmentIntervalMs + USUAL_SYNC_MS;
     const segment = failure ?? this.#syncError;
     const errors = {
       ...this.#status.errors,
@@ -276,6 +278,7 @@ export class Backups {
     return {
       ...this.#status,
       ...(stall !== null && { stall }),
+      ...(isDelayed && { delay: wait }),
       errors: Object.fromEntries(
         Object.entries(errors).map(([name, text]) => [
           name,

@@ -13,6 +13,8 @@ export const TAKEOVER_INTERVALS = 3;
  * is short.
  */
 export const MIN_TAKEOVER_MS = 3000;
+/** A writer that needs longer than this to archive a segment reports a delay. */
+export const USUAL_SYNC_MS = 5000;
 /** How often the members check for a writer while no member has that role. */
 export const VACANCY_POLL_MS = 1000;
 /** A snapshot chunk is read in parts of this size, and cut short if they wait for the disk. */

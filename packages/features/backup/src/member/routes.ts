@@ -66,7 +66,7 @@ const schemas = {
       holes: schema.array(schema.string),
       errors: { type: "object", additionalProperties: schema.string },
     },
-    { stall: schema.string },
+    { stall: schema.string, delay: schema.string },
   ),
 };
 

@@ -22,6 +22,8 @@ export interface MemberBackupStatus extends ArchiverStatus {
   readonly healthy: boolean;
   /** Why the member makes no progress. An operation that hangs has no entry in `errors` yet. */
   readonly stall?: string;
+  /** Set while the writer is late with a segment, even if it is still healthy. */
+  readonly delay?: string;
   /** The age of the oldest applied entry that is not archived. */
   readonly lagSeconds: number;
 }

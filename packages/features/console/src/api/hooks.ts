@@ -1,8 +1,12 @@
 /** Connects asynchronous calls to components. */
 
+import { signal } from "@preact/signals";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Query } from "../text/bytes.ts";
 import { get, sleep } from "./client.ts";
+import { Problem } from "./problem.ts";
+
+const REFRESH_MS = 5000;
 
 export interface Resource<Data> {
   /**
@@ -10,46 +14,90 @@ export interface Resource<Data> {
    * reload fails.
    */
   readonly data: Data | undefined;
+  /** Why there is no data. */
+  readonly error: unknown;
+  /** Why `data` could not be read again. The shell reports this, so a page does not have to. */
+  readonly refreshError?: unknown;
+  reload(): void;
+}
+
+export interface Outdated {
+  /** When the data was read, in milliseconds since the epoch. */
+  readonly loadedAt: number;
   readonly error: unknown;
   reload(): void;
 }
 
-/**
- * Runs `load` when `inputs` change, and aborts the previous run.
- * @param options.refreshMs - the delay after each run before `load` runs again. Reloads happen only
- *   while the tab is visible.
- */
+/** The mounted resources whose data could not be read again. */
+export const outdatedResources = signal<readonly Outdated[]>([]);
+
+interface ResourceOptions {
+  /** The delay after each run before `load` runs again, or null for none. Defaults to 5 seconds. */
+  readonly refreshMs?: number | null | undefined;
+  /** Keeps the resource out of `outdatedResources`, because the caller shows `refreshError`. */
+  readonly hasOwnNotice?: boolean;
+}
+
+async function untilVisible(signal: AbortSignal): Promise<void> {
+  while (document.hidden && !signal.aborted) {
+    await new Promise((resolve) =>
+      document.addEventListener("visibilitychange", resolve, { once: true, signal }),
+    );
+  }
+}
+
+/** Runs `load` when `inputs` change, and then periodically while the tab is visible. */
 export function useResource<Data>(
   load: (signal: AbortSignal) => Promise<Data>,
   inputs: readonly unknown[],
-  { refreshMs }: { readonly refreshMs?: number | undefined } = {},
+  { refreshMs = REFRESH_MS, hasOwnNotice = false }: ResourceOptions = {},
 ): Resource<Data> {
+  type State = { identity?: object; data?: Data; loadedAt?: number; error?: unknown };
   const identity = useMemo(() => ({}), inputs);
-  const [state, setState] = useState<{ identity?: object; data?: Data; error?: unknown }>({});
+  const [state, setState] = useState<State>({});
   const [reloads, setReloads] = useState(0);
   useEffect(() => {
     const controller = new AbortController();
     const { signal } = controller;
-    const loadOnce = async () => {
-      try {
-        const data = await load(signal);
-        if (!signal.aborted) setState({ identity, data });
-      } catch (error) {
-        if (signal.aborted) return;
-        setState((old) => (old.identity === identity ? { ...old, error } : { identity, error }));
-      }
-    };
     void (async () => {
-      await loadOnce();
-      while (refreshMs !== undefined && !signal.aborted) {
-        await sleep(refreshMs, signal);
-        if (!signal.aborted && !document.hidden) await loadOnce();
+      while (!signal.aborted) {
+        let maxDelayMs = Number.POSITIVE_INFINITY;
+        try {
+          const data = await load(signal);
+          if (!signal.aborted) setState({ identity, data, loadedAt: Date.now() });
+        } catch (error) {
+          if (signal.aborted) return;
+          setState((old) => (old.identity === identity ? { ...old, error } : { identity, error }));
+          // A resource that is rarely refreshed must not stay outdated after the member is back.
+          if (error instanceof Problem && error.status === 0) maxDelayMs = REFRESH_MS;
+        }
+        if (refreshMs === null) return;
+        await sleep(Math.min(refreshMs, maxDelayMs), signal);
+        await untilVisible(signal);
       }
     })();
     return () => controller.abort();
   }, [identity, reloads, refreshMs]);
-  const { data, error } = state.identity === identity ? state : {};
-  return { data, error, reload: () => setReloads((count) => count + 1) };
+  const { data, loadedAt, error }: State = state.identity === identity ? state : {};
+  const reload = () => setReloads((count) => count + 1);
+  const refreshError = data === undefined ? undefined : error;
+  useEffect(() => {
+    if (refreshError === undefined || hasOwnNotice) return;
+    const outdated = { loadedAt: loadedAt!, error, reload };
+    outdatedResources.value = [...outdatedResources.peek(), outdated];
+    return () => {
+      outdatedResources.value = outdatedResources.peek().filter((one) => one !== outdated);
+    };
+  }, [refreshError]);
+  return { data, error: data === undefined ? error : undefined, refreshError, reload };
+}
+
+/** Like `useResource`, for a result that only its inputs can change, such as a parsed file. */
+export function useOnce<Data>(
+  load: (signal: AbortSignal) => Promise<Data>,
+  inputs: readonly unknown[],
+): Resource<Data> {
+  return useResource(load, inputs, { refreshMs: null });
 }
 
 /** Polls a GET route. The data is discarded if the path or the query changes. */

@@ -2,12 +2,14 @@
 
 import { createParser, type EventSourceMessage } from "eventsource-parser";
 import type { Query } from "../text/bytes.ts";
-import { request, sleep } from "./client.ts";
+import { readText, request, sleep } from "./client.ts";
 import { parseJson } from "./json.ts";
-import { networkProblem, Problem } from "./problem.ts";
+import { Problem } from "./problem.ts";
 import type { Change, Entry } from "./types.ts";
 
 const RECONNECT_DELAY_MS = 1000;
+/** A member sends a progress event after 15 idle seconds. */
+const IDLE_TIMEOUT_MS = 25_000;
 
 export interface WatchHandlers {
   /**
@@ -34,8 +36,9 @@ export async function watch(
   while (!signal.aborted) {
     try {
       const headers = position.id === "" ? {} : { "Last-Event-ID": position.id };
-      const response = await request("GET", "watch", { query, headers, signal, retries: false });
-      await readEvents(response, eventHandler(handlers, position));
+      const options = { query, headers, signal, retries: false, timeoutMs: IDLE_TIMEOUT_MS };
+      const parser = createParser({ onEvent: eventHandler(handlers, position) });
+      await readText(await request("GET", "watch", options), (text) => parser.feed(text));
     } catch (error) {
       if (signal.aborted) return;
       // After a 401 in the stream, the next request prompts for a sign-in.
@@ -43,18 +46,6 @@ export async function watch(
     }
     handlers.onConnection?.(false);
     await sleep(RECONNECT_DELAY_MS, signal);
-  }
-}
-
-async function readEvents(response: Response, onEvent: (event: EventSourceMessage) => void) {
-  const parser = createParser({ onEvent });
-  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-  for (;;) {
-    const { done, value } = await reader.read().catch(() => {
-      throw networkProblem(true);
-    });
-    if (done) return;
-    parser.feed(value);
   }
 }
 

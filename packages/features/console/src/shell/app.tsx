@@ -2,21 +2,22 @@ import "./shell.css";
 import { Menu as MenuIcon, Search } from "lucide";
 import { useEffect, useState } from "preact/hooks";
 import { needsSignIn } from "../api/credentials.ts";
-import { useResource } from "../api/hooks.ts";
+import { useOnce } from "../api/hooks.ts";
 import { me, refreshSession, session } from "../api/session.ts";
 import { route } from "../navigation/router.ts";
 import { Button } from "../ui/button.tsx";
 import { DialogHost, useModal } from "../ui/dialogs/modal.tsx";
-import { Loaded, Notice } from "../ui/states.tsx";
+import { Loaded } from "../ui/states.tsx";
 import { ToastHost } from "../ui/toast.tsx";
 import { useConnection } from "./connection.ts";
 import { CurrentPage } from "./current-page.tsx";
+import { DataNotice } from "./data-notice.tsx";
 import { openPalette, useShortcuts } from "./palette.tsx";
 import { Brand, Sidebar, type SidebarProps } from "./sidebar.tsx";
 import { SignIn } from "./sign-in.tsx";
 
 export function App() {
-  const start = useResource(refreshSession, []);
+  const start = useOnce(refreshSession, []);
   return (
     <>
       {session.value !== null && <Frame />}
@@ -52,17 +53,7 @@ function Frame() {
       {isDrawerOpen && <Drawer connection={connection} onClose={() => setDrawerOpen(false)} />}
       <main id="main" tabIndex={-1}>
         <div class="page">
-          {connection === "unreachable" && (
-            <Notice tone="danger" title="Cannot reach this member">
-              The data below may be out of date. The console reconnects automatically.
-            </Notice>
-          )}
-          {connection === "no leader" && (
-            <Notice tone="warning" title="This member has no leader">
-              Keys and their history come from this member's local copy, and may be stale. Writes
-              fail until a majority of the members is connected.
-            </Notice>
-          )}
+          <DataNotice connection={connection} />
           <CurrentPage key={me().user} />
         </div>
       </main>

@@ -1,6 +1,6 @@
 import { Compass, Lock } from "lucide";
 import { useEffect, useErrorBoundary } from "preact/hooks";
-import { useResource } from "../api/hooks.ts";
+import { useOnce } from "../api/hooks.ts";
 import { href, navigate, route } from "../navigation/router.ts";
 import { type PageDefinition, pages } from "../pages/index.ts";
 import { EmptyState, ErrorState, Loading } from "../ui/states.tsx";
@@ -30,7 +30,7 @@ export function CurrentPage() {
 }
 
 function LazyPage({ page }: { page: PageDefinition }) {
-  const { data, error } = useResource(() => page.load(), []);
+  const { data, error } = useOnce(() => page.load(), []);
   const [crash, reset] = useErrorBoundary((cause) => console.error(cause));
   // Browsers cache a failed import, and an upgrade renames the files, so only a reload helps.
   if (error !== undefined) return <ErrorState error={error} onRetry={() => location.reload()} />;

@@ -3,7 +3,7 @@
 import { FileText, Folder, Palette as PaletteIcon, Search } from "lucide";
 import { useEffect, useState } from "preact/hooks";
 import { get, sleep } from "../api/client.ts";
-import { useResource } from "../api/hooks.ts";
+import { useOnce } from "../api/hooks.ts";
 import type { RangePage } from "../api/types.ts";
 import { type Command, pageCommands } from "../navigation/commands.ts";
 import { href, navigate } from "../navigation/router.ts";
@@ -85,7 +85,7 @@ function Palette() {
   const onClose = useClose();
   const [text, setText] = useState("");
   const [position, setPosition] = useState(0);
-  const keys = useResource((signal) => matchingKeys(text, signal), [text]);
+  const keys = useOnce((signal) => matchingKeys(text, signal), [text]);
   const items = [...matchingCommands(text), ...(keys.data ?? [])];
   const active = items[position];
   const type = (value: string) => {

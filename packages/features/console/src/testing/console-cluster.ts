@@ -1,4 +1,4 @@
-/** A cluster of three member processes and a browser. */
+/** A cluster of member processes, three by default, and a browser. */
 
 import assert from "node:assert/strict";
 import { after, before, type TestContext } from "node:test";
@@ -23,15 +23,15 @@ export class ConsoleCluster {
    * Creates a cluster that starts before the suite's tests and stops after them. Call this inside
    * `describe`.
    */
-  static forSuite(flags: readonly string[] = []): ConsoleCluster {
+  static forSuite(flags: readonly string[] = [], size = 3): ConsoleCluster {
     const fixture = new ConsoleCluster();
-    before(() => fixture.start(flags));
+    before(() => fixture.start(flags, size));
     after(() => fixture.stop());
     return fixture;
   }
 
-  async start(flags: readonly string[] = []): Promise<void> {
-    const programs = Array.from({ length: 3 }, () => kvorumServer()!);
+  async start(flags: readonly string[] = [], size = 3): Promise<void> {
+    const programs = Array.from({ length: size }, () => kvorumServer()!);
     this.cluster = await Cluster.start({ programs, flags: ["--bcrypt-cost=4", ...flags] });
     this.member = this.cluster.members[0]!;
     this.browser = await launchBrowser();

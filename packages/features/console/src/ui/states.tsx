@@ -94,7 +94,7 @@ export function ErrorState({ error, onRetry }: { error: unknown; onRetry?: () =>
   );
 }
 
-/** Renders a resource's data, or its loading or error state. Data stays visible if a reload fails. */
+/** Renders a resource's data, or its loading or error state. The shell reports a failed reload. */
 export function Loaded<Data>(props: {
   resource: Resource<Data>;
   children: (data: Data) => ComponentChildren;

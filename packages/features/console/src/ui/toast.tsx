@@ -11,6 +11,7 @@ import { describeError, TONE_ICONS } from "./states.tsx";
 const SHORT_MS = 4000;
 /** The display time of a toast that the user must read or act on. */
 const LONG_MS = 15_000;
+const SLOW_MS = 500;
 const MAX_TOASTS = 3;
 
 interface ToastOptions {
@@ -23,19 +24,38 @@ type Toast = ToastOptions & { readonly id: number; readonly message: string };
 const toasts = signal<readonly Toast[]>([]);
 let nextId = 0;
 
+function show(added: Toast): void {
+  toasts.value = [...toasts.value, added].slice(-MAX_TOASTS);
+}
+
 function dismiss(id: number): void {
   toasts.value = toasts.value.filter((one) => one.id !== id);
 }
 
 export function toast(message: string, options: ToastOptions = {}): void {
   const id = nextId++;
-  toasts.value = [...toasts.value, { ...options, id, message }].slice(-MAX_TOASTS);
+  show({ ...options, id, message });
   setTimeout(() => dismiss(id), options.action || options.tone ? LONG_MS : SHORT_MS);
 }
 
 export function toastError(error: unknown): void {
   const { title, detail } = describeError(error);
   toast(detail ? `${title}: ${detail.replaceAll("\n", " ")}` : title, { tone: "danger" });
+}
+
+/**
+ * Runs an action that has no dialog. Shows `pendingMessage` if it takes a moment, and its error if
+ * it fails.
+ */
+export function runWithToast(pendingMessage: string, action: () => Promise<void>): void {
+  const id = nextId++;
+  const timer = setTimeout(() => show({ id, message: pendingMessage, tone: "neutral" }), SLOW_MS);
+  void action()
+    .catch(toastError)
+    .finally(() => {
+      clearTimeout(timer);
+      dismiss(id);
+    });
 }
 
 export function ToastHost() {

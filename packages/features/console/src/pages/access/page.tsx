@@ -19,13 +19,13 @@ import { Matrix } from "./matrix.tsx";
 import { addRole } from "./role-dialogs.tsx";
 import { addUser } from "./user-dialogs.tsx";
 
+const REFRESH_MS = 2000;
 const TABS = ["users", "roles", "matrix", "check"] as const;
 
 export const Page = () => (me().isRoot ? <Administration /> : <OwnAccess />);
 
 function Administration() {
-  // This resource is not polled, because each read of a user or a role creates a Raft entry.
-  const resource = useResource(readDirectory, []);
+  const resource = useResource(readDirectory, [], { refreshMs: REFRESH_MS });
   const reload = () => {
     resource.reload();
     refreshSession().catch(toastError);

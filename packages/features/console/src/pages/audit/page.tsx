@@ -1,7 +1,7 @@
 /** Searches the audit log of the member that serves the console. */
 
 import { RefreshCw, ScrollText } from "lucide";
-import { get, sleep } from "../../api/client.ts";
+import { call, sleep } from "../../api/client.ts";
 import { useResource } from "../../api/hooks.ts";
 import { me } from "../../api/session.ts";
 import { href, navigate, route, setParams } from "../../navigation/router.ts";
@@ -24,6 +24,9 @@ interface SearchResult {
 const PAGE_RECORDS = 50;
 /** A search reads files on the member, so it waits until the user stops typing. */
 const TYPING_DELAY_MS = 250;
+/** Each search adds a record to the log, so it is repeated rarely. */
+const REFRESH_MS = 30_000;
+const SEARCH_TIMEOUT_MS = 30_000;
 const VERBS = [
   { value: "", title: "All" },
   ...["read", "write", "watch", "lease", "auth", "admin"].map((value) => ({ value, title: value })),
@@ -50,13 +53,13 @@ function Search() {
   const result = useResource(
     async (signal) => {
       if (user || prefix) await sleep(TYPING_DELAY_MS, signal);
-      return await get<SearchResult>(
-        "audit",
-        { ...filter, reads: showsReads, cursor, limit: PAGE_RECORDS },
-        signal,
-      );
+      const query = { ...filter, reads: showsReads, cursor, limit: PAGE_RECORDS };
+      const options = { query, signal, timeoutMs: SEARCH_TIMEOUT_MS };
+      return await call<SearchResult>("GET", "audit", options);
     },
     [user, prefix, verb, failed, key, revision, cursor, reads],
+    // Older records do not change.
+    { refreshMs: cursor === undefined ? REFRESH_MS : null },
   );
   const set = (name: string) => (value: string) =>
     setParams({ [name]: value || undefined, cursor: undefined });

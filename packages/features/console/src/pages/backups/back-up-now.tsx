@@ -8,6 +8,7 @@ import { failuresOf } from "./state.ts";
 import type { Full, Member } from "./types.ts";
 
 const IDLE_TIMEOUT_MS = 30_000;
+const SNAPSHOT_TIMEOUT_MS = 24 * 3_600_000;
 const PROGRESS_POLL_MS = 5000;
 
 const readMembers = async (signal: AbortSignal) =>
@@ -28,7 +29,10 @@ async function backUp({ signal, progress }: Attempt): Promise<void> {
   const finished = new AbortController();
   void followProgress({ signal: AbortSignal.any([signal, finished.signal]), progress });
   try {
-    const { revision } = await call<Full>("POST", "backups", { signal });
+    const { revision } = await call<Full>("POST", "backups", {
+      signal,
+      timeoutMs: SNAPSHOT_TIMEOUT_MS,
+    });
     toast(`Archived a full snapshot of revision ${revision}`);
   } catch (error) {
     if (!isProblem(error, "NoResponse")) throw error;

@@ -22,6 +22,8 @@ test("the summary names the worst state of any member", () => {
   for (const [changes, expected] of [
     [[null, { lagSeconds: 30 }, {}], "OK: Up to revision 9"],
     [[{ lagSeconds: 2.5 }], "OK: 3 s behind"],
+    [[{}, { delay: "", activity: null }], "Delayed: On m2"],
+    [[{ delay: "", activity: "full" }], "OK: Up to revision 9"],
     [[{ archived: null }], "Starting: Nothing is archived yet"],
     [[null, { role: "standby" }], "No writer: Nothing is being archived"],
     [[{}, { healthy: false }, { errors: { full: "" } }], "Failing: On m2, m3"],

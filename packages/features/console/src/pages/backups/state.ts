@@ -17,6 +17,10 @@ export const isDamaged = ({ errors }: Status): boolean => "damage" in errors;
 export const isFailing = ({ healthy, errors }: Status): boolean =>
   !healthy || Object.keys(errors).length > 0;
 
+/** A snapshot or a verification can delay the segments without any fault. */
+export const isDelayed = ({ delay, activity }: Status): boolean =>
+  delay !== undefined && activity === null;
+
 /** Returns why a member is failing. A stall is reported only if no error explains it. */
 export function failuresOf({ backup }: Member): [operation: string, message: string][] {
   if (backup === null) return [];
@@ -34,12 +38,13 @@ export function leadingWriter(members: readonly Member[]): Status | undefined {
 
 /** A fault of any member takes precedence, because each member may write its own archive. */
 export function summarizeBackups(members: readonly Member[]): Summary {
-  for (const [title, isAffected] of [
-    ["Damaged", isDamaged],
-    ["Failing", isFailing],
+  for (const [title, tone, isAffected] of [
+    ["Damaged", "danger", isDamaged],
+    ["Failing", "danger", isFailing],
+    ["Delayed", "warning", isDelayed],
   ] as const) {
     const names = members.filter(({ backup }) => backup && isAffected(backup)).map(nameOf);
-    if (names.length > 0) return { title, tone: "danger", hint: `On ${names.join(", ")}` };
+    if (names.length > 0) return { title, tone, hint: `On ${names.join(", ")}` };
   }
   const writer = leadingWriter(members);
   if (writer === undefined)

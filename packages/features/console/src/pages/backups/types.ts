@@ -42,6 +42,7 @@ export interface Status {
   readonly role: "writer" | "standby";
   readonly healthy: boolean;
   readonly stall?: string;
+  readonly delay?: string;
   readonly lagSeconds: number;
   readonly chain: string | null;
   readonly archived: Point | null;

@@ -1,5 +1,5 @@
 import { X } from "lucide";
-import { useResource } from "../../api/hooks.ts";
+import { useOnce } from "../../api/hooks.ts";
 import { canWrite } from "../../api/session.ts";
 import type { Change } from "../../api/types.ts";
 import { href } from "../../navigation/router.ts";
@@ -20,7 +20,7 @@ import { ValueDiff } from "../keys/value/value-diff.tsx";
 export function ChangeDetail(props: { change: Change; prefix: string; onClose(): void }) {
   const { change, onClose } = props;
   const { key, revision } = change;
-  const values = useResource(
+  const values = useOnce(
     async (signal) => {
       const { changes } = await readHistory(key, { before: revision + 1, limit: 2 }, signal);
       if (changes[0]?.revision !== revision) throw new Error("This change has been compacted.");

@@ -1,6 +1,6 @@
 /** The response of `GET /doctor`. */
 
-import { get } from "../../api/client.ts";
+import { call } from "../../api/client.ts";
 import type { Tone } from "../../ui/badge.tsx";
 
 export interface Finding {
@@ -25,6 +25,9 @@ export interface Diagnosis {
 }
 
 export const WINDOW_SECONDS = 5;
+/** A run watches all keys for a few seconds, so it is repeated rarely. */
+export const REFRESH_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 export const TONES: { readonly [status in Check["status"]]: Tone } = {
   ok: "success",
   warning: "warning",
@@ -33,4 +36,4 @@ export const TONES: { readonly [status in Check["status"]]: Tone } = {
 };
 
 export const runDoctor = (signal: AbortSignal): Promise<Diagnosis> =>
-  get("doctor", { window: `${WINDOW_SECONDS}s` }, signal);
+  call("GET", "doctor", { query: { window: `${WINDOW_SECONDS}s` }, signal, timeoutMs: TIMEOUT_MS });

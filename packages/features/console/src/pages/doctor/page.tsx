@@ -12,7 +12,14 @@ import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { copyText } from "../../ui/transfer.ts";
-import { type Check, type Finding, runDoctor, TONES, WINDOW_SECONDS } from "./diagnosis.ts";
+import {
+  type Check,
+  type Finding,
+  REFRESH_MS,
+  runDoctor,
+  TONES,
+  WINDOW_SECONDS,
+} from "./diagnosis.ts";
 import { summarizeChecks } from "./summary.ts";
 import "./doctor.css";
 
@@ -45,7 +52,7 @@ export function Page() {
 
 function Examination() {
   const [run, setRun] = useState(0);
-  const diagnosis = useResource(runDoctor, [run]);
+  const diagnosis = useResource(runDoctor, [run], { refreshMs: REFRESH_MS });
   const isRunning = diagnosis.data === undefined && diagnosis.error === undefined;
   return (
     <>

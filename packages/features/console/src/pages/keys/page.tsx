@@ -26,7 +26,7 @@ import { Menu } from "../../ui/menu.tsx";
 import { writePreference } from "../../ui/preferences.ts";
 import { EmptyState } from "../../ui/states.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
-import { POLL_INTERVAL_MS } from "./data/limits.ts";
+import { POLL_INTERVAL_MS, UNCHANGED_REFRESH_MS } from "./data/limits.ts";
 import {
   ancestorsOf,
   delimiter,
@@ -69,7 +69,9 @@ export function Page() {
   const { key, prefix, search, v2 } = route.value.params;
   const revision = viewedRevision();
   const { data: summary } = useResource(pollStore, [readScope()], { refreshMs: POLL_INTERVAL_MS });
-  const { data: hasV2 } = useResource(hasV2Keys, [readScope()]);
+  const { data: hasV2 } = useResource(hasV2Keys, [readScope()], {
+    refreshMs: UNCHANGED_REFRESH_MS,
+  });
   const isV3 = v2 === undefined;
   const canCreate = isV3 && revision === undefined && canWriteAny();
   const folder = prefix ?? ancestorsOf(key ?? "", delimiter()).at(-1) ?? "";

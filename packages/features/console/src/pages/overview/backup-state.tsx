@@ -16,7 +16,11 @@ export function BackupState() {
 }
 
 function PolledState() {
-  const { data, error } = usePolled<{ members: Member[] }>("backups/status", {}, REFRESH_MS);
+  const {
+    data,
+    refreshError,
+    error = refreshError,
+  } = usePolled<{ members: Member[] }>("backups/status", {}, REFRESH_MS);
   if (error !== undefined)
     return <Figure title="Unknown" tone="warning" hint="The status cannot be read" />;
   return data ? <Figure {...summarizeBackups(data.members)} /> : <Stat label="Backups" value="–" />;

@@ -8,11 +8,8 @@ import { Badge } from "../../ui/badge.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { ErrorState } from "../../ui/states.tsx";
-import { type Diagnosis, runDoctor, TONES } from "../doctor/diagnosis.ts";
+import { type Diagnosis, REFRESH_MS, runDoctor, TONES } from "../doctor/diagnosis.ts";
 import { summarizeChecks } from "../doctor/summary.ts";
-
-/** A run watches all keys for a few seconds, so it is repeated rarely. */
-const REFRESH_MS = 60_000;
 
 function summarize({ findings, checks }: Diagnosis): string {
   const problems = findings.length === 0 ? "No findings" : formatCount(findings.length, "finding");

@@ -120,7 +120,7 @@ export function Page() {
                   onSelect={(id) => setParams({ period: id === "live" ? id : undefined })}
                 />
               </div>
-              {report.error === undefined && <ErrorState error={stats.error} />}
+              <ErrorState error={stats.error} />
               {isLive ? <Charts samples={samples.value} /> : <HistoryCharts />}
             </>
           );

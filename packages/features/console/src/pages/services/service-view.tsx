@@ -27,7 +27,6 @@ export function ServiceView({ service }: { service: string }) {
   );
   const instances = resource.data?.instances ?? [];
   const listed = instances.filter((one) => one.listed).length;
-  const selected = instances.find((one) => one.id === id);
   const rows = instances
     .filter((one) => view.matches([one.id, one.address, one.node, shownState(one), ...one.tags]))
     .toSorted((a, b) => severity(a) - severity(b));
@@ -96,7 +95,7 @@ export function ServiceView({ service }: { service: string }) {
           </Card>
         )}
       </Loaded>
-      {selected && <Details instance={selected} />}
+      {id !== undefined && <Details instance={{ service, id }} />}
     </>
   );
 }

@@ -35,9 +35,15 @@ export const leaseScenarios: Scenarios = {
   },
   async "revoke-lease"(context) {
     const lease = await grant(context);
+    const swapped = await attach(context, `${context.name}-old`, lease);
     await context.visit("leases");
     await context.choose(lease, "Revoke");
-    return { change: () => attach(context, context.name, lease) };
+    return {
+      async change() {
+        await context.fixture.api("DELETE", `keys/${swapped}`);
+        return await attach(context, `${context.name}-new`, lease);
+      },
+    };
   },
   async evict(context) {
     const join = async () => {

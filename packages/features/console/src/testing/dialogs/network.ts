@@ -6,11 +6,12 @@ import type { Locator, Page } from "playwright-core";
 
 /**
  * - `down`: every request fails.
+ * - `silent`: no request gets a response, as behind a proxy that drops traffic.
  * - `paused`: requests wait for another mode.
  * - `hang`: writes are never sent, and get no response.
  * - `lose`: writes are sent, and their responses are lost.
  */
-type Mode = "up" | "down" | "paused" | "hang" | "lose";
+type Mode = "up" | "down" | "silent" | "paused" | "hang" | "lose";
 
 interface State {
   mode: Mode;
@@ -27,6 +28,9 @@ function wrapFetch(): void {
   Object.assign(globalThis, { network: state });
   const send = fetch;
   globalThis.fetch = async (url, init = {}) => {
+    const abortion = () =>
+      new Promise<never>((_, reject) => init.signal?.addEventListener("abort", reject));
+    if (state.mode === "silent") await abortion();
     // These requests take seconds or never finish, and no dialog makes them.
     if (/\/(watch|doctor)\b/.test(String(url))) return send(url, init);
     while (state.mode === "paused")
@@ -37,8 +41,7 @@ function wrapFetch(): void {
     const { mode } = state;
     if (isWrite) state.attemptedWrites++;
     if (mode === "down") throw new TypeError("Failed to fetch");
-    if (mode === "hang" && isWrite)
-      await new Promise((_, reject) => init.signal?.addEventListener("abort", reject));
+    if (mode === "hang" && isWrite) await abortion();
     state.inFlight++;
     try {
       const response = await send(url, init);
@@ -76,7 +79,8 @@ export class Network {
       network.mode = next;
       dispatchEvent(new Event("network"));
     }, mode);
-    if (mode === "paused" || mode === "down") await this.until(({ inFlight }) => inFlight === 0);
+    if (["paused", "down", "silent"].includes(mode))
+      await this.until(({ inFlight }) => inFlight === 0);
   }
 
   async until(condition: (state: State) => boolean): Promise<void> {
@@ -84,10 +88,14 @@ export class Network {
   }
 
   /** Advances the clock, whenever no request is in flight, until the element is visible or hidden. */
-  async advanceUntil(element: Locator, state: "visible" | "hidden" = "visible"): Promise<void> {
+  async advanceUntil(
+    element: Locator,
+    state: "visible" | "hidden" = "visible",
+    stepMs = 2000,
+  ): Promise<void> {
     await this.#repeat(`${element} is ${state}`, async () => {
       if ((await element.first().isVisible()) === (state === "visible")) return true;
-      if ((await this.read()).inFlight === 0) await this.#page.clock.fastForward(2000);
+      if ((await this.read()).inFlight === 0) await this.#page.clock.fastForward(stepMs);
       return false;
     });
   }

@@ -16,9 +16,10 @@ async function openForInstance(context: Context, item: string) {
 
 export const serviceScenarios: Scenarios = {
   async instance(context) {
-    const drain = await register(context);
+    await register(context);
     await context.visit(`services?service=${context.name}&id=b`);
-    return { kind: "view", change: () => drain().then(() => "drained: upgrade") };
+    const deregister = () => context.fixture.api("DELETE", `services/${context.name}/b`);
+    return { kind: "view", change: () => deregister().then(() => "b is not registered.") };
   },
   async drain(context) {
     const opened = await openForInstance(context, "Drain");

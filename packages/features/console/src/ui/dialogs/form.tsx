@@ -1,6 +1,7 @@
 /** Dialogs that write. A submit checks the state, writes with a timeout, and reports the outcome. */
 
 import { useContext, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { WRITE_TIMEOUT_MS } from "../../api/client.ts";
 import { type Attempt, withTimeout } from "../../api/timeout.ts";
 import { Button } from "../button.tsx";
 import { TextField } from "../fields.tsx";
@@ -10,9 +11,6 @@ import { type DialogProps, Frame } from "./frame.tsx";
 import { useClose } from "./modal.tsx";
 import { ObstacleContext, useScope } from "./state.ts";
 import { useTypedText } from "./typed-text.ts";
-
-/** Longer than a member's own request timeout, whose error says more. */
-const WRITE_TIMEOUT_MS = 15_000;
 
 export interface FormDialogProps extends DialogProps {
   /** A verb, such as "Remove member". */

@@ -3,13 +3,13 @@
 import { type Signal, signal } from "@preact/signals";
 import { createContext } from "preact";
 import { useContext, useLayoutEffect, useRef } from "preact/hooks";
+import { READ_TIMEOUT_MS } from "../../api/client.ts";
 import { type Resource, useResource } from "../../api/hooks.ts";
 import { withTitle } from "../../api/problem.ts";
 import { withTimeout } from "../../api/timeout.ts";
 import type { DialogId } from "./ids.ts";
 
 const REFRESH_MS = 2000;
-const READ_TIMEOUT_MS = 10_000;
 
 /** One `useDialogState` call. */
 interface Source {
@@ -94,11 +94,11 @@ export function useDialogState<State>(
   const scope = useScope();
   const load = (signal: AbortSignal) =>
     withTimeout((attempt) => read(attempt.signal), { signal, timeoutMs, isRead: true });
-  const resource = useResource(load, inputs, { refreshMs });
+  const resource = useResource(load, inputs, { refreshMs, hasOwnNotice: true });
   // The effects of the dialog's own write must not change the dialog before the write returns.
   const shown = useRef(resource);
   if (!scope.isPending.value) shown.current = resource;
-  const { data = options.initial, error } = shown.current;
+  const { data = options.initial, refreshError, error = refreshError } = shown.current;
   const isUnchanged = async (signal: AbortSignal) => {
     if (basis === null) return true;
     const current = await load(signal);

@@ -2,6 +2,8 @@
 
 /** How often the page checks whether the store has changed. */
 export const POLL_INTERVAL_MS = 3000;
+/** How often other data is read if the store has not changed. A TTL or a compaction has no revision. */
+export const UNCHANGED_REFRESH_MS = 15_000;
 /** Items per request for one level of the tree. */
 export const TREE_PAGE_ITEMS = 300;
 /** Keys per request of a search, an export or a size scan. */

@@ -11,7 +11,7 @@ import { isStale, read } from "../../../api/staleness.ts";
 import type { Change, Entry, RangePage } from "../../../api/types.ts";
 import type { Query } from "../../../text/bytes.ts";
 import { formatBytes, formatNumber } from "../../../text/format.ts";
-import { SCAN_PAGE_KEYS } from "./limits.ts";
+import { SCAN_PAGE_KEYS, UNCHANGED_REFRESH_MS } from "./limits.ts";
 
 export type FullEntry = Entry & { readonly value: string };
 
@@ -30,7 +30,7 @@ export function useLiveResource<Data>(
   load: (signal: AbortSignal) => Promise<Data>,
   inputs: readonly unknown[],
 ): Resource<Data> {
-  const resource = useResource(load, inputs);
+  const resource = useResource(load, inputs, { refreshMs: UNCHANGED_REFRESH_MS });
   const seen = useRef(storeRevision.value);
   const isLoading = resource.data === undefined && resource.error === undefined;
   useEffect(() => {
@@ -41,7 +41,7 @@ export function useLiveResource<Data>(
     resource.reload();
   }, [storeRevision.value, isLoading]);
   useEffect(() => {
-    if (resource.error !== undefined) resource.reload();
+    if ((resource.error ?? resource.refreshError) !== undefined) resource.reload();
   }, [isStale.value]);
   return resource;
 }

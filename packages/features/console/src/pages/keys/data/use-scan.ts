@@ -48,6 +48,8 @@ export function useScan<Result>(
     state: "running" as Scan<Result>["state"],
     error: undefined as unknown,
     limit,
+    /** A repeated scan covers at least the keys of the previous one. */
+    minKeys: 0,
     from: "",
     version: options.version,
     durationMs: 0,
@@ -70,7 +72,8 @@ export function useScan<Result>(
       if (page.cursor === null) target.state = "done";
       else {
         target.from = `${page.entries.at(-1)!.key}\0`;
-        if (isFull || target.scanned >= target.limit) target.state = "paused";
+        const mayPause = isFull && target.scanned >= target.minKeys;
+        if (mayPause || target.scanned >= target.limit) target.state = "paused";
       }
       onPage();
       if (target.state !== "running") return;
@@ -81,6 +84,7 @@ export function useScan<Result>(
     for (; ; delayMs = Math.max(delayMs, POLL_INTERVAL_MS)) {
       await sleep(delayMs, signal);
       const next = start(Math.max(options.maxKeys, run.state === "done" ? run.limit : run.scanned));
+      next.minKeys = run.scanned;
       try {
         await read(next, signal);
         return update(next);

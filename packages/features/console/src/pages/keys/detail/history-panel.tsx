@@ -2,7 +2,7 @@
 
 import { FolderClock, History, RotateCcw } from "lucide";
 import { useState } from "preact/hooks";
-import { useResource } from "../../../api/hooks.ts";
+import { useOnce } from "../../../api/hooks.ts";
 import type { Change } from "../../../api/types.ts";
 import { setParams } from "../../../navigation/router.ts";
 import { formatBytes } from "../../../text/format.ts";
@@ -98,7 +98,7 @@ function Comparison(props: {
   const from = revisionParam("from");
   // Read the values from the key's history. Unlike a read at a revision, the history also includes
   // the version that a compaction retained.
-  const pair = useResource(
+  const pair = useOnce(
     async (signal) => {
       const read = async (revision: number, limit: number) =>
         (await readHistory(name, { before: revision + 1, limit }, signal)).changes;

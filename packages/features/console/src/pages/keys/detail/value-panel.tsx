@@ -7,7 +7,7 @@ import {
 import { isSecret } from "@kvorum/key-formats/secrets";
 import { Copy } from "lucide";
 import { useMemo, useState } from "preact/hooks";
-import { useResource } from "../../../api/hooks.ts";
+import { useOnce } from "../../../api/hooks.ts";
 import { Button } from "../../../ui/button.tsx";
 import { Loaded, Notice } from "../../../ui/states.tsx";
 import { Tabs } from "../../../ui/tabs.tsx";
@@ -87,7 +87,7 @@ export function ValuePanel({
 }
 
 function ObjectYaml({ value, revision }: { value: string; revision: number | undefined }) {
-  const yaml = useResource(() => kubernetesYaml(value, { revision }), [value, revision]);
+  const yaml = useOnce(() => kubernetesYaml(value, { revision }), [value, revision]);
   return (
     <Loaded resource={yaml}>
       {({ text, warning }) => (

@@ -4,7 +4,7 @@ import { toBytes } from "@kvorum/key-formats/bytes";
 import { bareValue, keepingLock } from "@kvorum/key-formats/consul";
 import { isKubernetesValue } from "@kvorum/key-formats/kubernetes";
 import { call } from "../../../api/client.ts";
-import { useResource } from "../../../api/hooks.ts";
+import { useOnce } from "../../../api/hooks.ts";
 import { orNull } from "../../../api/problem.ts";
 import type { Attempt } from "../../../api/timeout.ts";
 import { Button } from "../../../ui/button.tsx";
@@ -134,7 +134,7 @@ const resolveConflict = defineDialog<Edit & Conflict, FullEntry | null>({
 function ConflictDialog({ edit, theirs }: { edit: Edit; theirs: FullEntry | null }) {
   const { base, value: mine } = edit;
   const close = useClose();
-  const { data: result, error } = useResource(
+  const { data: result, error } = useOnce(
     async () =>
       theirs &&
       (await import("../value/merge.ts")).merge(base.key, bareValue(base), mine, bareValue(theirs)),

@@ -3,15 +3,12 @@
 import { bytesField, toBase64 } from "@kvorum/key-formats/bytes";
 import { call, type RequestOptions } from "../../../api/client.ts";
 import { orNull } from "../../../api/problem.ts";
-import { withTimeout } from "../../../api/timeout.ts";
 import type { Change, Entry, RangePage } from "../../../api/types.ts";
 import type { Query } from "../../../text/bytes.ts";
 import { HISTORY_PAGE_ITEMS } from "../data/limits.ts";
 import { noteWrite, readAll } from "../data/store.ts";
 import { readKeys } from "../data/transactions.ts";
 import type { Cluster, StoredKey, Write } from "./cluster.ts";
-
-const READ_TIMEOUT_MS = 10_000;
 
 const stored = ({ key, value = "", lease, revision }: Entry): StoredKey => ({
   key,
@@ -29,21 +26,12 @@ function operationOf({ key, value, lease }: Write) {
   return { ...bytesField("put", key), ...content, ...(lease !== null && { lease }) };
 }
 
-/**
- * Each read has its own timeout, because a large plan takes many. The caller limits the writes.
- * @param progress - called after each response.
- */
+/** @param progress - called after each response. */
 export function plainApi(signal: AbortSignal, progress = () => {}): Cluster {
   const send = <Result>(method: string, path: string, options: RequestOptions) =>
     call<Result>(method, path, { signal, ...options }).finally(progress);
-  const read = <Result>(method: string, path: string, options: RequestOptions) =>
-    withTimeout((attempt) => send<Result>(method, path, { ...options, signal: attempt.signal }), {
-      signal,
-      timeoutMs: READ_TIMEOUT_MS,
-      isRead: true,
-    });
   const list = <Result>(path: string, query: Query) =>
-    read<Result>("GET", path, { query: { permitted: true, ...query } });
+    send<Result>("GET", path, { query: { permitted: true, ...query } });
   const probe = (query: Query) => list<RangePage>("range", { ...query, limit: 1, values: false });
   const written = <Result extends { revision: number }>(result: Result | null) => {
     if (result !== null) noteWrite(result.revision);
@@ -53,7 +41,7 @@ export function plainApi(signal: AbortSignal, progress = () => {}): Cluster {
     revision: async () => (await probe({})).revision,
     async read(keys) {
       const names = keys.map(({ key }) => key);
-      const entries = await readKeys(names, signal, (options) => read("POST", "txn", options));
+      const entries = await readKeys(names, signal, (options) => send("POST", "txn", options));
       return names.map((key) => (entries.has(key) ? stored(entries.get(key)!) : undefined));
     },
     async range(prefix, revision) {
@@ -63,7 +51,7 @@ export function plainApi(signal: AbortSignal, progress = () => {}): Cluster {
     wasEmpty: async (prefix, revision) => (await probe({ prefix, revision })).entries.length === 0,
     async version(key, revision) {
       const query = { key, before: revision + 1, limit: 1 };
-      const [change] = (await read<{ changes: Change[] }>("GET", "history", { query })).changes;
+      const [change] = (await send<{ changes: Change[] }>("GET", "history", { query })).changes;
       return change?.type === "put" && change.revision === revision ? stored(change) : undefined;
     },
     async timeline(query) {
@@ -85,7 +73,7 @@ export function plainApi(signal: AbortSignal, progress = () => {}): Cluster {
       return { items: page.entries.map(stored), cursor: page.cursor };
     },
     isLeaseAlive: async (id) =>
-      (await orNull(read("GET", `leases/${id}`, {}), "LeaseNotFound")) !== null,
+      (await orNull(send("GET", `leases/${id}`, {}), "LeaseNotFound")) !== null,
     async write(writes) {
       const json = {
         if: writes.map(({ key, modRevision }) => ({

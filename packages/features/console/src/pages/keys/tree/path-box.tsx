@@ -4,7 +4,7 @@ import { FileText, Folder, type IconNode, Search, TextSearch } from "lucide";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { sleep } from "../../../api/client.ts";
-import { useResource } from "../../../api/hooks.ts";
+import { useOnce } from "../../../api/hooks.ts";
 import { useCommands } from "../../../navigation/commands.ts";
 import { navigate, route } from "../../../navigation/router.ts";
 import type { Query } from "../../../text/bytes.ts";
@@ -70,7 +70,7 @@ export function PathBox() {
     { title: "Find a key", icon: Search, shortcut: "/", run: () => input.current!.select() },
   ]);
   const isOpen = isFocused && text !== "";
-  const found = useResource((signal) => completions(text, signal), [text]);
+  const found = useOnce((signal) => completions(text, signal), [text]);
   const options = [...(found.data ?? []), ...searches(text)];
   const type = (value: string) => {
     setText(value);

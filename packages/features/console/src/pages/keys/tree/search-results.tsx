@@ -9,7 +9,7 @@ import { ErrorState } from "../../../ui/states.tsx";
 import { indexAfterKey, VirtualList } from "../../../ui/virtual-list.tsx";
 import { SEARCH_KEYS, SEARCH_MATCHES, SEARCH_VALUE_BYTES } from "../data/limits.ts";
 import { keysHref, viewedRevision } from "../data/location.ts";
-import { writtenRevision } from "../data/store.ts";
+import { storeRevision, writtenRevision } from "../data/store.ts";
 import { useScan } from "../data/use-scan.ts";
 import { NO_SEARCH } from "./path-box.tsx";
 import { ROW_HEIGHT } from "./tree-view.tsx";
@@ -25,6 +25,7 @@ export function SearchResults({ search }: { search: string }) {
     {
       query: { prefix: under, revision, values: inValues, maxValueBytes: SEARCH_VALUE_BYTES },
       maxKeys: SEARCH_KEYS,
+      version: revision ?? storeRevision.value,
       create: () => ({ keys: [] as string[], skippedValues: 0 }),
       add(result, entries) {
         const fullPages = () => Math.floor(result.keys.length / SEARCH_MATCHES);

@@ -1,7 +1,7 @@
 /** Shows when a change was made, and by whom. */
 
 import { get } from "../../../api/client.ts";
-import { useResource } from "../../../api/hooks.ts";
+import { useOnce } from "../../../api/hooks.ts";
 import { me } from "../../../api/session.ts";
 import type { Change } from "../../../api/types.ts";
 import { href } from "../../../navigation/router.ts";
@@ -25,7 +25,7 @@ export function ChangeOrigin({ change: { key, revision, time } }: { change: Chan
   const { isRoot, features } = me();
   const hasLog = features.includes("audit");
   const canSearch = time !== undefined && isRoot && hasLog;
-  const { data, error } = useResource(
+  const { data, error } = useOnce(
     async (signal) =>
       canSearch ? await get<Search>("audit", { key, revision, limit: 1 }, signal) : null,
     [key, revision, canSearch],

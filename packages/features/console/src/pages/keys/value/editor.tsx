@@ -1,10 +1,10 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { useResource } from "../../../api/hooks.ts";
+import { useOnce } from "../../../api/hooks.ts";
 import { ErrorState, Loading } from "../../../ui/states.tsx";
 import type { EditorHandle, EditorOptions } from "./codemirror.ts";
 
 export function Editor(props: EditorOptions & { autofocus?: boolean }) {
-  const { data: library, error } = useResource(() => import("./codemirror.ts"), []);
+  const { data: library, error } = useOnce(() => import("./codemirror.ts"), []);
   const parent = useRef<HTMLDivElement>(null);
   const editor = useRef<EditorHandle>(null);
   const latest = useRef(props);

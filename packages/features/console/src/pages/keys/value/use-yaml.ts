@@ -1,4 +1,4 @@
-import { useResource } from "../../../api/hooks.ts";
+import { useOnce } from "../../../api/hooks.ts";
 
 /** Values longer than this are not parsed, because parsing would block the page. */
 const MAX_CHARACTERS = 128 << 10;
@@ -9,5 +9,5 @@ const MAX_CHARACTERS = 128 << 10;
  */
 export function useYaml(isWanted: boolean, text: string) {
   const isUsed = isWanted && text.length <= MAX_CHARACTERS;
-  return useResource(async () => (isUsed ? await import("./yaml.ts") : undefined), [isUsed]).data;
+  return useOnce(async () => (isUsed ? await import("./yaml.ts") : undefined), [isUsed]).data;
 }

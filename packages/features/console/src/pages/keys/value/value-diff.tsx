@@ -2,7 +2,7 @@ import { splitHeader } from "@kvorum/key-formats/consul";
 import { parseKubernetes } from "@kvorum/key-formats/kubernetes";
 import { isSecret } from "@kvorum/key-formats/secrets";
 import { useMemo, useState } from "preact/hooks";
-import { useResource } from "../../../api/hooks.ts";
+import { useOnce } from "../../../api/hooks.ts";
 import { formatNumber } from "../../../text/format.ts";
 import { Button } from "../../../ui/button.tsx";
 import { SafeText } from "../../../ui/safe-text.tsx";
@@ -53,7 +53,7 @@ function ContentDiff({ name, before = "", after = "", isMasked }: ValueDiffProps
       [before, after].every((value) => value === "" || parseKubernetes(name, value) !== null),
     [name, before, after],
   );
-  const { data: yaml, error } = useResource(
+  const { data: yaml, error } = useOnce(
     async () => (isKubernetes ? await comparableYaml(before, after) : null),
     [name, before, after],
   );
