@@ -31,6 +31,17 @@ export interface Outdated {
 /** The mounted resources whose data could not be read again. */
 export const outdatedResources = signal<readonly Outdated[]>([]);
 
+/** Lists data in `outdatedResources` while it has an error. `useResource` does this itself. */
+export function useOutdated(outdated: Outdated): void {
+  useEffect(() => {
+    if (outdated.error === undefined) return;
+    outdatedResources.value = [...outdatedResources.peek(), outdated];
+    return () => {
+      outdatedResources.value = outdatedResources.peek().filter((one) => one !== outdated);
+    };
+  }, [outdated.error]);
+}
+
 interface ResourceOptions {
   /** The delay after each run before `load` runs again, or null for none. Defaults to 5 seconds. */
   readonly refreshMs?: number | null | undefined;
@@ -81,14 +92,7 @@ export function useResource<Data>(
   const { data, loadedAt, error }: State = state.identity === identity ? state : {};
   const reload = () => setReloads((count) => count + 1);
   const refreshError = data === undefined ? undefined : error;
-  useEffect(() => {
-    if (refreshError === undefined || hasOwnNotice) return;
-    const outdated = { loadedAt: loadedAt!, error, reload };
-    outdatedResources.value = [...outdatedResources.peek(), outdated];
-    return () => {
-      outdatedResources.value = outdatedResources.peek().filter((one) => one !== outdated);
-    };
-  }, [refreshError]);
+  useOutdated({ error: hasOwnNotice ? undefined : refreshError, loadedAt: loadedAt!, reload });
   return { data, error: data === undefined ? error : undefined, refreshError, reload };
 }
 

@@ -1,5 +1,6 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { sleep } from "../../../api/client.ts";
+import { useOutdated } from "../../../api/hooks.ts";
 import type { Entry } from "../../../api/types.ts";
 import type { Query } from "../../../text/bytes.ts";
 import { POLL_INTERVAL_MS } from "./limits.ts";
@@ -47,6 +48,9 @@ export function useScan<Result>(
     total: 0,
     state: "running" as Scan<Result>["state"],
     error: undefined as unknown,
+    refreshError: undefined as unknown,
+    loadedAt: Date.now(),
+    retries: 0,
     limit,
     /** A repeated scan covers at least the keys of the previous one. */
     minKeys: 0,
@@ -90,7 +94,7 @@ export function useScan<Result>(
         return update(next);
       } catch (error) {
         if (signal.aborted) return;
-        update({ error });
+        update({ refreshError: error });
       }
     }
   };
@@ -100,7 +104,9 @@ export function useScan<Result>(
     const controller = new AbortController();
     void refresh(controller.signal);
     return () => controller.abort();
-  }, [run, run.version, isOutdated]);
+  }, [run, run.version, run.retries, isOutdated]);
+  const reload = () => update({ retries: run.retries + 1 });
+  useOutdated({ error: run.refreshError, loadedAt: run.loadedAt, reload });
   useEffect(() => {
     if (run.state !== "running") return;
     const controller = new AbortController();

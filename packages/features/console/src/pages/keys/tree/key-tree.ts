@@ -49,6 +49,8 @@ export class KeyTree {
   readonly #version = signal(0);
   /** The error of the latest read. */
   readonly error = signal<unknown>(undefined);
+  /** When the latest read succeeded, in milliseconds since the epoch. */
+  loadedAt = 0;
   readonly rows = computed(() => {
     void this.#version.value;
     const rows: TreeRow[] = [];
@@ -116,7 +118,10 @@ export class KeyTree {
         const from = isPaged && isInWindow && first !== nodes[0]?.path ? first : start;
         return lastRead.revision >= revision && lastRead.from === from ? null : from;
       });
+    const earlierError = this.error.peek();
     await Promise.all([...prefixes].map(refreshLevel));
+    // The rows may have been current already, so that no read has cleared the error.
+    if (this.error.peek() === earlierError) this.error.value = undefined;
   }
 
   #level(prefix: string): Level {
@@ -149,6 +154,7 @@ export class KeyTree {
         const [only, second] = level.nodes;
         if (isFirst && only?.kind === "prefix" && !second) this.#expanded.add(only.path);
         this.error.value = undefined;
+        this.loadedAt = Date.now();
         this.#version.value++;
       } catch (error) {
         this.error.value = error;

@@ -1,5 +1,6 @@
 import { ArrowUpToLine, ChevronRight, FileText, Folder, FolderOpen, Info, Timer } from "lucide";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useOutdated } from "../../../api/hooks.ts";
 import { navigate, route } from "../../../navigation/router.ts";
 import { formatBytes } from "../../../text/format.ts";
 import { Icon } from "../../../ui/icon.tsx";
@@ -43,9 +44,17 @@ export function TreeView({ poll }: { poll: unknown }) {
     setActive({ kind: key === undefined ? "prefix" : "key", path });
     void tree.reveal(ancestorsOf(path, separator), path);
   }, [tree, selectedId]);
-  useEffect(() => {
+  const reload = () => {
+    if (tree.error.peek() !== undefined) {
+      onRendered(rendered.current);
+      if (path !== "" && activeIndex < 0) void tree.reveal(ancestorsOf(path, separator), path);
+    }
     if (revision === undefined) void tree.refresh(rendered.current, storeRevision.value);
-  }, [poll, storeRevision.value]);
+  };
+  useEffect(reload, [poll, storeRevision.value]);
+  const error = tree.error.value;
+  const hasRows = rows[0]?.kind !== "more";
+  useOutdated({ error: hasRows ? error : undefined, loadedAt: tree.loadedAt, reload });
 
   const onRendered = (visible: readonly TreeRow[]) => {
     rendered.current = visible;
@@ -97,12 +106,8 @@ export function TreeView({ poll }: { poll: unknown }) {
   );
 
   if (rows.length === 0) return <p class="pane-message muted">No keys</p>;
-  if (tree.error.value !== undefined && rows[0]!.kind === "more") {
-    return <ErrorState error={tree.error.value} onRetry={() => void tree.loadFromStart("")} />;
-  }
+  if (error !== undefined && !hasRows) return <ErrorState error={error} onRetry={reload} />;
   return (
-    <>
-      <ErrorState error={tree.error.value} onRetry={() => onRendered(rendered.current)} />
       <VirtualList
         rows={rows}
         rowHeight={ROW_HEIGHT}
@@ -116,7 +121,6 @@ export function TreeView({ poll }: { poll: unknown }) {
           onKeyDown,
         }}
       />
-    </>
   );
 }
 
