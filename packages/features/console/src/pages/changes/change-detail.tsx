@@ -11,7 +11,9 @@ import { contentOf, readHistory } from "../keys/data/store.ts";
 import { undoOperation } from "../keys/edit/operation-dialog.tsx";
 import { restoreDeleted, undoRevision } from "../keys/edit/restore.tsx";
 import { titleOf } from "../keys/operations/describe.ts";
-import { moveOf, operationAt } from "../keys/operations/journal.ts";
+import { operationAt } from "../keys/operations/history.ts";
+import { moveOf } from "../keys/operations/journal.ts";
+import { plainApi } from "../keys/operations/plain-api.ts";
 import { journal } from "../keys/operations/stored-journal.ts";
 import { ChangeBadge } from "../keys/value/change-badge.tsx";
 import { ChangeOrigin } from "../keys/value/change-time.tsx";
@@ -31,7 +33,12 @@ export function ChangeDetail(props: { change: Change; prefix: string; onClose():
   const prefix = ancestorsOf(key, delimiter()).at(-1);
   // A top-level key has no prefix but the whole store.
   const selection = prefix === undefined ? { key } : { prefix };
-  const operation = operationAt(journal, revision, key);
+  const { data: own, error } = useOnce(
+    async (signal) => ({ operation: await operationAt(plainApi(signal), journal, revision, key) }),
+    [change],
+  );
+  const operation = own?.operation;
+  const isKnown = own !== undefined || error !== undefined;
   // Restoring one side of a rename would leave its keys under neither name.
   const isMove = operation !== undefined && moveOf(operation) !== undefined;
   return (
@@ -48,12 +55,12 @@ export function ChangeDetail(props: { change: Change; prefix: string; onClose():
         <a class="button small" href={href("keys", { key, tab: "history", to: revision })}>
           History
         </a>
-        {!isMove && (
+        {isKnown && !isMove && (
           <a class="button small" href={href("keys", { ...selection, revision: revision - 1 })}>
             Keys before this change
           </a>
         )}
-        {canWrite(key) && !isMove && change.type === "delete" && (
+        {canWrite(key) && isKnown && !isMove && change.type === "delete" && (
           <Button
             isSmall
             onClick={() => restoreDeleted({ prefix: props.prefix, deletedAt: revision })}
@@ -61,7 +68,7 @@ export function ChangeDetail(props: { change: Change; prefix: string; onClose():
             Undo the deletion
           </Button>
         )}
-        {canWrite(key) && !operation && (
+        {canWrite(key) && isKnown && !operation && (
           <Button isSmall onClick={() => undoRevision(revision)}>
             Undo this revision
           </Button>

@@ -4,6 +4,7 @@ import { ArchiveRestore, RefreshCw, RotateCcw } from "lucide";
 import { useState } from "preact/hooks";
 import { useResource } from "../../api/hooks.ts";
 import { canWrite } from "../../api/session.ts";
+import { isStale } from "../../api/staleness.ts";
 import { href } from "../../navigation/router.ts";
 import { formatNumber } from "../../text/format.ts";
 import { Button } from "../../ui/button.tsx";
@@ -14,27 +15,47 @@ import { type Column, Table } from "../../ui/table.tsx";
 import { type Deletion, listDeletions } from "../keys/data/deletions.ts";
 import { writtenRevision } from "../keys/data/store.ts";
 import { restoreDeleted } from "../keys/edit/restore.tsx";
-import { moveOf, operationAt } from "../keys/operations/journal.ts";
+import { operationAt } from "../keys/operations/history.ts";
+import { moveOf } from "../keys/operations/journal.ts";
+import { plainApi } from "../keys/operations/plain-api.ts";
 import { journal } from "../keys/operations/stored-journal.ts";
 import { ChangeTime } from "../keys/value/change-time.tsx";
 import { PrefixField, ViewTabs } from "./controls.tsx";
 
 const PAGE_DELETIONS = 50;
 const SHOWN_KEYS = 3;
+const REFRESH_MS = 10_000;
+
+/** Without a leader, an operation cannot be found in the history. */
+const moves = { ...journal, read: () => (isStale.peek() ? [] : journal.read().filter(moveOf)) };
+
+/** The keys of a rename still exist under their new names, so its deletions are omitted. */
+async function listWithoutMoves(prefix: string, start: number | undefined, signal: AbortSignal) {
+  const deletions: Deletion[] = [];
+  let moved = new Set<number>();
+  for (let before = start; ;) {
+    const page = await listDeletions({ prefix, limit: PAGE_DELETIONS, before }, signal);
+    for (const deletion of page.deletions) {
+      const { revision, keys } = deletion;
+      if (moved.has(revision)) continue;
+      const operation = await operationAt(plainApi(signal), moves, revision, keys[0] ?? "");
+      if (operation === undefined) deletions.push(deletion);
+      else moved = moved.union(new Set(operation.transactions));
+    }
+    const isFull = deletions.length >= PAGE_DELETIONS || !page.deletions.some(({ revision }) => moved.has(revision));
+    if (isFull || page.before === null) return { ...page, deletions };
+    before = page.before;
+  }
+}
 
 export function DeletedView({ prefix }: { prefix: string }) {
   // The start of each page that the user has opened. One page is shown at a time.
   const [pages, setPages] = useState<readonly number[]>([]);
-  const query = { prefix, limit: PAGE_DELETIONS, before: pages.at(-1) };
   const page = useResource(
-    (signal) => listDeletions(query, signal),
+    (signal) => listWithoutMoves(prefix, pages.at(-1), signal),
     [pages, writtenRevision.value],
+    { refreshMs: REFRESH_MS },
   );
-  // The keys of a rename still exist, under their new names.
-  const isMove = ({ revision, keys }: Deletion) => {
-    const operation = operationAt(journal, revision, keys[0] ?? "");
-    return operation !== undefined && moveOf(operation) !== undefined;
-  };
   return (
     <>
       <PageHeader
@@ -52,7 +73,7 @@ export function DeletedView({ prefix }: { prefix: string }) {
             <Table
               label="Deletions"
               isStacked
-              rows={deletions.filter((deletion) => !isMove(deletion))}
+              rows={deletions}
               rowKey={({ revision }) => revision}
               columns={columnsFor(
                 prefix,

@@ -2,7 +2,7 @@
 
 import { ListChecks } from "lucide";
 import { useResource } from "../../api/hooks.ts";
-import { Badge } from "../../ui/badge.tsx";
+import { Badge, type Tone } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { PageHeader } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
@@ -10,13 +10,17 @@ import { EmptyState, ErrorState } from "../../ui/states.tsx";
 import { POLL_INTERVAL_MS } from "../keys/data/limits.ts";
 import { readableRevisions } from "../keys/data/store.ts";
 import { undoOperation } from "../keys/edit/operation-dialog.tsx";
-import { resultOf, titleOf } from "../keys/operations/describe.ts";
-import { settle } from "../keys/operations/history.ts";
-import { type Operation, undoOf } from "../keys/operations/journal.ts";
+import { resultOf, reversalOf, stateOf, titleOf } from "../keys/operations/describe.ts";
+import { isKnownAsForeign, settle } from "../keys/operations/history.ts";
+import { isAtomicDeletion, type Operation, undoOf, undosOf } from "../keys/operations/journal.ts";
 import { plainApi } from "../keys/operations/plain-api.ts";
 import { journal } from "../keys/operations/stored-journal.ts";
 import { continueOperation } from "./continue-operation.tsx";
 import { ViewTabs } from "./controls.tsx";
+
+/** The check takes requests for each operation. A dialog repeats it. */
+const HISTORY_REFRESH_MS = 30_000;
+const CONCURRENT_CHECKS = 4;
 
 const dates = new Intl.DateTimeFormat("en-US", {
   dateStyle: "medium",
@@ -29,11 +33,26 @@ async function refresh(signal: AbortSignal) {
   return await readableRevisions(signal);
 }
 
+/** Returns the IDs of the operations that were not made in this cluster's history. */
+async function findForeign(signal: AbortSignal): Promise<ReadonlySet<string>> {
+  const ids = new Set<string>();
+  const check = async (operation: Operation) => {
+    if (await isKnownAsForeign(plainApi(signal), operation)) ids.add(operation.id);
+  };
+  const operations = journal.read();
+  for (let at = 0; at < operations.length; at += CONCURRENT_CHECKS)
+    await Promise.all(operations.slice(at, at + CONCURRENT_CHECKS).map(check));
+  return ids;
+}
+
+const STATE_TONES: { readonly [state: string]: Tone } = {
+  Finished: "success",
+  Unfinished: "warning",
+};
+
 function State({ operation }: { operation: Operation }) {
-  const undo = undoOf(journal, operation);
-  if (undo) return <Badge>{undo.remaining + undo.skipped > 0 ? "Partly undone" : "Undone"}</Badge>;
-  if (operation.remaining > 0) return <Badge tone="warning">Unfinished</Badge>;
-  return <Badge tone="success">Finished</Badge>;
+  const state = stateOf(operation, undosOf(journal, operation));
+  return <Badge tone={STATE_TONES[state] ?? "neutral"}>{state}</Badge>;
 }
 
 /** @param oldest - the oldest revision that has not been compacted. */
@@ -41,8 +60,8 @@ function Actions({ operation, oldest }: { operation: Operation; oldest: number }
   const { intent, remaining, skipped, transactions } = operation;
   // The row of the undo has the actions.
   if (undoOf(journal, operation)) return null;
-  // Deleting a prefix is atomic, and needs its own preview.
-  const canContinue = remaining + skipped > 0 && !(intent.kind === "delete" && intent.isPrefix);
+  // An atomic deletion needs its own preview.
+  const canContinue = remaining + skipped > 0 && !isAtomicDeletion(intent);
   const isCompacted = transactions.some((revision) => revision <= oldest);
   return (
     <div class="row">
@@ -54,7 +73,7 @@ function Actions({ operation, oldest }: { operation: Operation; oldest: number }
       {isCompacted && <span class="muted small">Compacted</span>}
       {!isCompacted && transactions.length > 0 && (
         <Button isSmall onClick={() => undoOperation(operation)}>
-          {intent.kind === "undo" ? "Redo" : "Undo"}
+          {reversalOf(intent)}
         </Button>
       )}
     </div>
@@ -63,6 +82,7 @@ function Actions({ operation, oldest }: { operation: Operation; oldest: number }
 
 export function OperationsView() {
   const { data, error } = useResource(refresh, [], { refreshMs: POLL_INTERVAL_MS });
+  const foreign = useResource(findForeign, [], { refreshMs: HISTORY_REFRESH_MS });
   const operations = journal.read();
   return (
     <>
@@ -71,7 +91,7 @@ export function OperationsView() {
         description="Your operations in this browser. They can be undone until their history is compacted."
       />
       <ViewTabs selected="operations" />
-      <ErrorState error={error} />
+      <ErrorState error={error ?? foreign.error} />
       {operations.length === 0 ? (
         <EmptyState icon={ListChecks} title="No operations yet">
           Renames, copies, deletions, imports and restores appear here.
@@ -85,11 +105,15 @@ export function OperationsView() {
                   <SafeText text={titleOf(operation.intent)} maxLength={300} />
                 </strong>
                 <p class="muted small">
-                  {dates.format(operation.startedAt)} · {resultOf(operation)}
+                  {dates.format(operation.startedAt)} · <SafeText text={resultOf(operation)} />
                 </p>
               </div>
               <State operation={operation} />
-              <Actions operation={operation} oldest={data?.oldest ?? 0} />
+              {foreign.data?.has(operation.id) ? (
+                <span class="muted small">Made on another or an earlier cluster</span>
+              ) : (
+                foreign.data && <Actions operation={operation} oldest={data?.oldest ?? 0} />
+              )}
             </li>
           ))}
         </ul>

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
-import type { Page, Route } from "playwright-core";
+import type { Page } from "playwright-core";
 import { parseJson } from "../../api/json.ts";
 import type { Entry, RangePage } from "../../api/types.ts";
 import { assertAccessible, skipWithoutBrowser } from "../../testing/browser.ts";
@@ -151,7 +151,7 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     await shows(page, "2,100 matches in 2,100 keys");
   });
 
-  test("bulk changes are previewed, stop if a key has changed, and can be undone", async (t) => {
+  test("bulk changes are previewed, and can be undone", async (t) => {
     const original = numbered("bulk/", 150);
     await fixture.put(original);
     const page = await fixture.open(t, "keys?prefix=bulk/");
@@ -159,19 +159,6 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     await page.getByLabel("New prefix").fill("moved/");
     await shows(page, "150 to create");
     await assertAccessible(page);
-    original["bulk/1000"] = "changed after the preview";
-    const changeFirst = async (route: Route) => {
-      if (route.request().postData()!.includes('"if"'))
-        await fixture.put({ "bulk/1000": original["bulk/1000"]! });
-      await route.fallback();
-    };
-    await page.route("**/txn", changeFirst);
-    await button(page, "Rename").click();
-    await shows(page, "another client has changed bulk/1000");
-    await page.unroute("**/txn");
-    await page.locator("summary", { hasText: "bulk/1000" }).click();
-    await shows(page, "changed after the preview");
-    assert.deepEqual(await stored("moved/"), {});
     await submit(page, "Rename");
     assert.deepEqual(Object.values(await stored("moved/")), Object.values(original));
     assert.deepEqual(await stored("bulk/"), {});

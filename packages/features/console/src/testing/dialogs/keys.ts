@@ -92,7 +92,10 @@ export const keyScenarios: Scenarios = {
     await fixture.put({ [`${name}/a`]: "1" });
     await visit(`keys?prefix=${name}/`);
     await choose(context, "Prefix actions", "Delete prefix");
-    return { change: () => fixture.put({ [`${name}/b`]: "2" }).then(() => "Delete 2 keys") };
+    return {
+      change: () =>
+        fixture.put({ [`${name}/a`]: "2", [`${name}/b`]: "2" }).then(() => "Delete 2 keys"),
+    };
   },
   async "import-keys"(context) {
     await openImport(context);

@@ -1,8 +1,10 @@
 /** Validates values against the cluster's schemas before they are written. */
 
 import { toBase64 } from "@kvorum/key-formats/bytes";
+import { splitHeader } from "@kvorum/key-formats/consul";
 import { call } from "../../../api/client.ts";
 import { formatCount } from "../../../text/format.ts";
+import type { Write } from "../operations/cluster.ts";
 
 /** Leaves space for the base64 encoding in a request. */
 const BATCH_LENGTH = 256 << 10;
@@ -25,8 +27,20 @@ function check(entries: readonly Entry[], signal?: AbortSignal) {
   });
 }
 
-/** @throws Error with the first violation, if there is one. */
-export async function requireValid(entries: readonly Entry[], signal?: AbortSignal): Promise<void> {
+/**
+ * @param progress - called after each response.
+ * @throws Error with the first violation, if there is one.
+ */
+export async function requireValid(
+  writes: readonly Write[],
+  signal: AbortSignal,
+  progress: () => void,
+): Promise<void> {
+  // A member accepts an empty key with a lease, such as that of a lock, under any schema.
+  const entries = writes.filter(
+    (write): write is Write & Entry =>
+      write.value !== null && (write.lease === null || splitHeader(write.key, write.value).value !== ""),
+  );
   if (entries.length === 0 || !(await check([], signal)).hasSchemas) return;
   const batches: Entry[][] = [];
   let length = Number.POSITIVE_INFINITY;
@@ -40,10 +54,10 @@ export async function requireValid(entries: readonly Entry[], signal?: AbortSign
     length += entryLength;
   }
   const violations: string[] = [];
-  for (const batch of batches) violations.push(...(await check(batch, signal)).violations);
+  for (const batch of batches) violations.push(...(await check(batch, signal).finally(progress)).violations);
   if (violations.length === 0) return;
   const more = violations.length - 1;
   throw new Error(
-    `Nothing was written, because ${violations[0]}.${more > 0 ? ` There ${more > 1 ? "are" : "is"} ${formatCount(more, "more violation")}.` : ""}`,
+    `This cannot be applied, because ${violations[0]}.${more > 0 ? ` There ${more > 1 ? "are" : "is"} ${formatCount(more, "more violation")}.` : ""}`,
   );
 }

@@ -7,9 +7,9 @@ import { SafeText } from "../../../ui/safe-text.tsx";
 import { PREVIEW_ROWS } from "../data/limits.ts";
 import { keysHref } from "../data/location.ts";
 import { list } from "../data/store.ts";
-import { deleteAll } from "../operations/apply.ts";
-import { latest, newOperation } from "../operations/journal.ts";
-import { plainApi } from "../operations/plain-api.ts";
+import { deleteUnchanged } from "../operations/apply.ts";
+import { find, newOperation } from "../operations/journal.ts";
+import { plainApi, stored } from "../operations/plain-api.ts";
 import { journal } from "../operations/stored-journal.ts";
 import { KeyPreview } from "./key-preview.tsx";
 import { useKubernetesGuard } from "./kubernetes-guard.tsx";
@@ -31,8 +31,8 @@ export const deletePrefix = defineDialog({
   id: "delete-prefix",
   title: "Delete prefix",
   read: readSample,
-  // The deletion is conditional on the sample's revision, which covers the other changes.
-  basis: ({ count }) => count,
+  // The deletion is conditional on the sample's revision, and skips the keys that have changed.
+  basis: ({ hasKubernetes }) => hasKubernetes,
   render: (prefix, sample) =>
     sample.count === 0 ? (
       "No key has this prefix."
@@ -59,14 +59,18 @@ function DeletePrefixDialog(props: {
   const { prefix, sample } = props;
   const { entries, count, revision } = sample;
   const guard = useKubernetesGuard(sample.hasKubernetes);
-  const remove = async ({ signal }: Attempt) => {
+  const remove = async ({ signal, progress }: Attempt) => {
     const operation = newOperation(
       { kind: "delete", source: prefix, isPrefix: true },
       revision,
       Date.now(),
     );
-    await deleteAll(plainApi(signal), journal, operation);
-    toastResult(latest(journal, operation));
+    try {
+      await deleteUnchanged(plainApi(signal, progress), journal, operation, stored(entries[0]!));
+    } finally {
+      const recorded = find(journal, operation.id);
+      if (recorded && recorded.keys > 0) toastResult(recorded);
+    }
     navigate(keysHref({}));
   };
   return (

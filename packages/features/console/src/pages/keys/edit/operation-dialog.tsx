@@ -3,10 +3,8 @@
 import { isKubernetesValue } from "@kvorum/key-formats/kubernetes";
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { withTitle } from "../../../api/problem.ts";
 import { canWrite } from "../../../api/session.ts";
 import type { Attempt } from "../../../api/timeout.ts";
-import { formatCount } from "../../../text/format.ts";
 import { Button } from "../../../ui/button.tsx";
 import { defineDialog, FormDialog, useClose } from "../../../ui/dialogs/index.ts";
 import { Meter } from "../../../ui/layout.tsx";
@@ -14,18 +12,18 @@ import { SafeText } from "../../../ui/safe-text.tsx";
 import { Loaded, Notice } from "../../../ui/states.tsx";
 import { toast } from "../../../ui/toast.tsx";
 import { BATCH_ITEMS } from "../data/limits.ts";
-import { applyPlan } from "../operations/apply.ts";
-import { resultOf, titleOf } from "../operations/describe.ts";
+import { requireValid } from "../data/schemas.ts";
+import { finishPlan } from "../operations/apply.ts";
+import { isRedo, resultOf, reversalOf, titleOf } from "../operations/describe.ts";
 import {
   find,
   type Intent,
   latest,
   type Operation,
   undoIntent,
-  undoOf,
+  undosOf,
 } from "../operations/journal.ts";
 import { plainApi } from "../operations/plain-api.ts";
-import { planOperation } from "../operations/plan.ts";
 import type { PlannedChange } from "../operations/steps.ts";
 import { journal } from "../operations/stored-journal.ts";
 import { useKubernetesGuard } from "./kubernetes-guard.tsx";
@@ -52,7 +50,7 @@ function isFromImport(intent: Intent | undefined): boolean {
 
 /** Reports what an operation has done, and offers to undo it. */
 export function toastResult(operation: Operation): void {
-  const action = { label: "Undo", run: () => undoOperation(latest(journal, operation)) };
+  const action = { label: reversalOf(operation.intent), run: () => undoOperation(latest(journal, operation)) };
   if (operation.remaining > 0)
     toast(`${resultOf(operation)}. To continue, open Changes, Operations.`, { tone: "warning" });
   else toast(resultOf(operation), { action, ...(operation.skipped > 0 && { tone: "warning" }) });
@@ -84,27 +82,17 @@ export function OperationDialog(props: OperationDialogProps) {
     [],
   );
   const apply = async (attempt: Attempt) => {
-    const { operation, steps, isPartial } = plan!;
+    const { operation, steps } = plan!;
     const cluster = plainApi(attempt.signal, attempt.progress);
     [run.applying, reported.current, isStopping.current] = [plan!, operation.id, false];
     setProgress(0);
     try {
-      await applyPlan(cluster, journal, plan!, (done) => {
+      await requireValid(changes, attempt.signal, attempt.progress);
+      const options = { ...run.options, entries: props.entries };
+      await finishPlan(cluster, journal, plan!, options, (done) => {
         setProgress(done / steps.length);
         if (isStopping.current) throw new Error("Stopped.");
       });
-      if (isPartial) throw new Error("This part is finished. Continue with the next one.");
-      // Other clients may have added keys while the plan was applied.
-      const options = { ...run.options, includesConflicts: false, entries: props.entries };
-      const rest = await planOperation(cluster, journal, operation, options).catch((cause) => {
-        throw withTitle("The changes were applied, but their result cannot be checked.", cause);
-      });
-      if (rest.steps.length > 0) {
-        const keys = formatCount(rest.steps.length, "more key");
-        throw new Error(
-          `The preview did not include ${keys}, such as ${rest.steps[0]!.at(-1)!.key}.`,
-        );
-      }
       props.onFinished?.();
     } catch (error) {
       // New options discard the plan, which is obsolete once a part of it is applied. The user has
@@ -139,7 +127,7 @@ export function OperationDialog(props: OperationDialogProps) {
       footer={
         isInterrupted &&
         recorded.keys > 0 &&
-        recorded.intent.kind !== "undo" && <Button onClick={undo}>Undo</Button>
+        recorded.intent.kind !== "undo" && <Button onClick={undo}>{reversalOf(recorded.intent)}</Button>
       }
     >
       <fieldset
@@ -191,16 +179,18 @@ export const undoDialog = defineDialog({
   render: ({ intent, resumed }: { intent: Intent; resumed?: Operation | undefined }) => (
     <OperationDialog
       title={titleOf(intent)}
-      submitLabel={intent.kind === "undelete" ? "Restore" : "Undo"}
+      submitLabel={intent.kind === "undelete" ? "Restore" : isRedo(intent) ? "Redo" : "Undo"}
       intent={intent}
       resumed={resumed}
     />
   ),
 });
 
-/** Continues an earlier undo of the operation, if there is one. */
-export function undoOperation(operation: Operation): void {
-  const resumed = undoOf(journal, operation);
+/** Undoes the operation or its latest redo, or continues an undo that has been started. */
+export function undoOperation(first: Operation): void {
+  const undos = undosOf(journal, first);
+  const resumed = undos.length % 2 === 1 ? undos.at(-1) : undefined;
+  const operation = undos.at(-1) ?? first;
   undoDialog.open({
     intent: resumed?.intent ?? undoIntent(operation, titleOf(operation.intent)),
     resumed,

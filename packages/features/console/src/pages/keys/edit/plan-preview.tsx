@@ -9,7 +9,7 @@ import { Checkbox } from "../../../ui/fields.tsx";
 import { SafeText } from "../../../ui/safe-text.tsx";
 import { Notice } from "../../../ui/states.tsx";
 import { BATCH_ITEMS, PREVIEW_ROWS } from "../data/limits.ts";
-import type { Plan, PlanOptions } from "../operations/plan.ts";
+import { conflictKeyOf, type Plan, type PlanOptions } from "../operations/plan.ts";
 import type { PlannedChange } from "../operations/steps.ts";
 import { KIND_TONES } from "../value/change-badge.tsx";
 import { ValueDiff } from "../value/value-diff.tsx";
@@ -47,18 +47,21 @@ export function Skips(props: {
   const { kind } = plan.operation.intent;
   const { includesConflicts = false, restoresExpired = false } = options;
   const count = ({ length }: readonly unknown[]) => formatCount(length, "key");
+  const keys = conflicts.map((step) => conflictKeyOf(plan.operation, step));
+  // Only the first change of a step can discard a value.
+  const discards = conflicts.some(([first], i) => first!.key === keys[i]);
   const them = conflicts.length === 1 ? "it" : "them";
   return (
     <>
       <SkippedKeys
         title={`${includesConflicts ? "Including" : "Skipping"} ${count(conflicts)} that another client has changed.`}
-        keys={conflicts.map((step) => step[kind === "undo" ? 1 : 0]!.key)}
+        keys={keys}
       >
         <Checkbox
           label={
-            kind === "undo"
-              ? `Move ${them} back too, with the other client's changes`
-              : `Change ${them} too, and discard the other client's changes`
+            discards
+              ? `Change ${them} too, and discard the other client's changes`
+              : `Move ${them} ${kind === "undo" ? "back " : ""}too, with the other client's changes`
           }
           value={includesConflicts}
           onValue={(value) => onOptions({ ...options, includesConflicts: value })}

@@ -3,6 +3,7 @@
 import { useMemo, useState } from "preact/hooks";
 import { sleep } from "../../../api/client.ts";
 import { useDialogState } from "../../../ui/dialogs/index.ts";
+import { requireValid } from "../data/schemas.ts";
 import { type Intent, newOperation, type Operation } from "../operations/journal.ts";
 import { plainApi } from "../operations/plain-api.ts";
 import { type Plan, type PlanOptions, planOperation } from "../operations/plan.ts";
@@ -22,7 +23,7 @@ export interface PlanSource {
   readonly resumed?: Operation | undefined;
   readonly entries?: PlanOptions["entries"];
   /** Returns more warnings for the preview, or throws to reject the plan. */
-  review?(plan: Plan, signal: AbortSignal): Promise<readonly string[]> | readonly string[];
+  review?(plan: Plan): Promise<readonly string[]> | readonly string[];
   /** Delays the first plan for an intent, while the user may still be typing. */
   readonly delayMs?: number;
 }
@@ -50,11 +51,12 @@ export function usePlan({ intent, resumed, entries, review, delayMs = 0 }: PlanS
       run.operation ??= newOperation(intent, revision, cluster.now());
     }
     const plan = await planOperation(cluster, journal, run.operation, { ...run.options, entries });
-    const notes = [...plan.notes, ...((await review?.(plan, signal)) ?? [])];
+    await requireValid(plan.steps.flat(), signal, () => requests++);
+    const notes = [...plan.notes, ...((await review?.(plan)) ?? [])];
     setRefreshMs(requests > LARGE_PLAN_REQUESTS ? LARGE_PLAN_REFRESH_MS : REFRESH_MS);
     return { ...plan, notes };
   };
-  // `applyPlan` checks the keys before it writes, and names those that have changed.
+  // Each write is conditional, and `finishPlan` names the keys that have changed.
   const resource = useDialogState(read, [run, run.options], {
     basis: null,
     refreshMs,

@@ -4,11 +4,14 @@ import { applyTransaction, dueSteps, Outcome, type Store } from "@kvorum/key-for
 import { Problem, withTitle } from "../../../api/problem.ts";
 import { formatCount } from "../../../text/format.ts";
 import { inBatches } from "../data/batches.ts";
-import type { Cluster } from "./cluster.ts";
-import { type Applied, confirm, digestOf } from "./history.ts";
-import { type Journal, newId, type Operation, type Unconfirmed, update } from "./journal.ts";
-import { countsOf, type Plan } from "./plan.ts";
+import type { Cluster, StoredKey } from "./cluster.ts";
+import { type Applied, confirm, digestOf, witnessOf } from "./history.ts";
+import { find, type Journal, latest, newId, type Operation, type Unconfirmed, update } from "./journal.ts";
+import { conflictKeyOf, countsOf, type Plan, type PlanOptions, planOperation } from "./plan.ts";
 import type { PlannedChange, Step } from "./steps.ts";
+
+/** How often a key that the user has chosen to include is tried again after another conflict. */
+const INCLUDE_RETRIES = 3;
 
 /** @param send - resolves with null if the request had no effect. */
 async function recorded(
@@ -18,11 +21,12 @@ async function recorded(
   {
     after,
     transaction,
+    witness,
     ...counts
-  }: Pick<Unconfirmed, "after" | "transaction"> & Partial<Operation>,
+  }: Pick<Unconfirmed, "after" | "transaction" | "witness"> & Partial<Operation>,
   send: () => Promise<Applied | null>,
 ): Promise<Applied | null> {
-  const request = { id: newId(), sentAt: cluster.now(), after, transaction };
+  const request = { id: newId(), sentAt: cluster.now(), after, transaction, witness };
   update(journal, operation, ({ unconfirmed }) => ({
     ...counts,
     unconfirmed: [...unconfirmed, request],
@@ -40,19 +44,12 @@ async function recorded(
   }
 }
 
-function throwIfConflicts({ conflicts: [key, ...others], written }: Outcome<string>): void {
-  if (key === undefined) return;
-  const more = others.length > 0 ? ` and ${formatCount(others.length, "other key")}` : "";
-  const result = written === 0 ? "Nothing was changed" : "Stopped";
-  throw new Error(`${result}, because another client has changed ${key}${more} since the preview.`);
-}
-
 const bytesOf = (step: Step): number =>
   step.reduce((sum, { key, value }) => sum + 2 * key.length + (value?.length ?? 0), 0);
 
 /**
- * Applies the steps in order, and stops at the first conflict. A conflict that already exists stops
- * it before the first write.
+ * Applies the steps in order. Skips those whose keys another client has changed, and returns these
+ * keys.
  * @param beforeWrite - receives the number of steps that are done. It can throw to stop.
  */
 export async function applyPlan(
@@ -60,7 +57,7 @@ export async function applyPlan(
   journal: Journal,
   plan: Plan,
   beforeWrite: (done: number) => void,
-): Promise<void> {
+): Promise<string[]> {
   const { operation, revision: after, steps } = plan;
   const outcome = new Outcome<string>();
   const done = () => outcome.written + outcome.alreadyWritten;
@@ -69,10 +66,12 @@ export async function applyPlan(
     async write(batch) {
       beforeWrite(done());
       const writes = batch.flat();
-      const { key, modRevision } = writes[0]!;
-      const digest = digestOf(writes.map(({ key, value, lease }) => [key, value, lease]));
+      const { key, modRevision, value, before } = writes[0]!;
+      const digest = digestOf(writes.map((one) => [one.key, one.modRevision, one.value, one.lease]));
       const transaction = { key, modRevision, digest, keys: batch.length };
-      const request = { after, transaction, ...countsOf(plan, done()) };
+      const witness =
+        value === null ? witnessOf(key, before!.value, modRevision) : witnessOf(key, value);
+      const request = { after, transaction, witness, ...countsOf(plan, done()) };
       const applied = await recorded(cluster, journal, operation, request, async () => {
         const revision = await cluster.write(writes);
         return revision === null ? null : { revision, keys: batch.length, writes: writes.length };
@@ -83,26 +82,88 @@ export async function applyPlan(
   const due = await dueSteps(store, steps, outcome).catch((cause) => {
     throw withTitle("Nothing was changed, because the current state cannot be read.", cause);
   });
-  throwIfConflicts(outcome);
-  await inBatches(due, bytesOf, async (batch) => {
-    await applyTransaction(store, batch, true, outcome);
-    throwIfConflicts(outcome);
-  });
+  await inBatches(due, bytesOf, (batch) => applyTransaction(store, batch, false, outcome));
+  return [...new Set(outcome.conflicts)];
+}
+
+function nothingChanged([key, ...others]: readonly string[]): Error {
+  const more = others.length > 0 ? ` and ${formatCount(others.length, "other key")}` : "";
+  const keys = key === undefined ? "these keys" : key + more;
+  return new Error(`Nothing was changed, because another client has changed ${keys} since the preview.`);
 }
 
 /**
- * Deletes the operation's prefix in one transaction, however many keys it has.
- * @throws Error if a key has been written since the operation's revision.
+ * Applies a plan, and records every key that is left as skipped, so that the operation finishes
+ * however often other clients write.
+ * @throws Error if every step was skipped.
  */
-export async function deleteAll(cluster: Cluster, journal: Journal, operation: Operation) {
-  const request = { after: operation.revision, transaction: null, remaining: 1 };
+export async function finishPlan(
+  cluster: Cluster,
+  journal: Journal,
+  plan: Plan,
+  options: PlanOptions = {},
+  beforeWrite: (done: number) => void = () => {},
+): Promise<void> {
+  const { operation } = plan;
+  const keyOf = (step: Step) => conflictKeyOf(operation, step);
+  const included = new Set(options.includesConflicts ? plan.conflicts.map(keyOf) : []);
+  const conflicts = await applyPlan(cluster, journal, plan, beforeWrite);
+  if (plan.isPartial) throw new Error("This part is finished. Continue with the next one.");
+  const isUnchanged = () => latest(journal, operation).keys === operation.keys;
+  const planRest = () =>
+    planOperation(cluster, journal, operation, { ...options, includesConflicts: false }).catch(
+      (cause) => {
+        if (isUnchanged()) throw cause;
+        throw withTitle("The changes were applied, but their result cannot be checked.", cause);
+      },
+    );
+  let rest = await planRest();
+  for (let retries = 0; retries < INCLUDE_RETRIES; retries++) {
+    const steps = rest.conflicts.filter((step) => included.has(keyOf(step)));
+    if (steps.length === 0) break;
+    await applyPlan(cluster, journal, { ...rest, steps }, () => beforeWrite(plan.steps.length));
+    rest = await planRest();
+  }
+  if (isUnchanged() && conflicts.length > 0) throw nothingChanged(conflicts);
+  const skippedKeys = [...rest.steps.map((step) => step.at(-1)!.key), ...rest.skippedKeys];
+  if (find(journal, operation.id))
+    update(journal, operation, () => countsOf({ ...rest, steps: [], skippedKeys }, 0));
+}
+
+/**
+ * Deletes the operation's prefix in one transaction, however many keys it has. Returns false if a
+ * key has been written since the operation's revision, or if no key is left.
+ * @param sample - one of the keys at that revision.
+ */
+export async function deleteAll(
+  cluster: Cluster,
+  journal: Journal,
+  operation: Operation,
+  sample?: StoredKey,
+): Promise<boolean> {
+  const witness = sample && witnessOf(sample.key, sample.value, sample.modRevision);
+  const request = { after: operation.revision, transaction: null, witness, remaining: 1 };
   const applied = await recorded(cluster, journal, operation, request, async () => {
     const result = await cluster.deletePrefix(operation.prefixes[0]!, operation.revision);
     if (!result?.deleted) return null;
     return { revision: result.revision, keys: result.deleted, writes: result.deleted };
   });
-  if (applied === null)
-    throw new Error(
-      "Nothing was deleted, because another client has changed these keys since the preview.",
-    );
+  return applied !== null;
+}
+
+/** Deletes the operation's prefix, except for the keys that have been written since its revision. */
+export async function deleteUnchanged(
+  cluster: Cluster,
+  journal: Journal,
+  operation: Operation,
+  sample: StoredKey,
+): Promise<void> {
+  if (await deleteAll(cluster, journal, operation, sample)) return;
+  const source = operation.prefixes[0]!;
+  const intent = { kind: "delete", source, isPrefix: true, isStepwise: true } as const;
+  const plan = await planOperation(cluster, journal, { ...operation, intent }).catch((cause) => {
+    throw withTitle("Nothing was deleted, because another client has changed some keys.", cause);
+  });
+  if (plan.steps.length === 0) throw nothingChanged(plan.skippedKeys);
+  await finishPlan(cluster, journal, plan);
 }

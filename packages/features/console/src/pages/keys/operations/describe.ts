@@ -17,9 +17,26 @@ export function titleOf(intent: Intent): string {
       return `Restore ${intent.source || "all keys"} to revision ${intent.revision}`;
     case "undelete":
       return `Undo the deletion at revision ${intent.deletedAt}`;
-    case "undo":
-      return `Undo: ${intent.title}`;
+    case "undo": {
+      const [, verb, subject] = /^(Undo|Redo)(.*)$/s.exec(intent.title) ?? [];
+      if (verb === undefined) return `Undo: ${intent.title}`;
+      return `${verb === "Undo" ? "Redo" : "Undo"}${subject}`;
+    }
   }
+}
+
+export const isRedo = (intent: Intent): boolean => titleOf(intent).startsWith("Redo");
+
+/** Names the action that reverses an operation. */
+export const reversalOf = (intent: Intent) => (titleOf(intent).startsWith("Undo") ? "Redo" : "Undo");
+
+/** @param undos - the result of `undosOf`. */
+export function stateOf(operation: Operation, undos: readonly Operation[]): string {
+  const last = undos.at(-1);
+  if (last === undefined) return operation.remaining > 0 ? "Unfinished" : "Finished";
+  const isReverted = undos.length % 2 === 1;
+  if (last.remaining + last.skipped > 0) return isReverted ? "Partly undone" : "Partly redone";
+  return isReverted ? "Undone" : "Redone";
 }
 
 /** The count of an import omits unchanged keys, and that of a restore includes deleted keys. */
@@ -33,13 +50,15 @@ const VERBS = {
   undo: "Reverted",
 } as const;
 
-/** Returns, for example, "Renamed 128 of 199 keys, and skipped 1". */
+/** Returns, for example, "Renamed 128 of 199 keys, and skipped 1 (a/b)". */
 export function resultOf(operation: Operation): string {
   const { intent, keys, remaining, skipped, unconfirmed, isPartial } = operation;
   if (keys === 0 && unconfirmed.length > 0) return "No change is confirmed yet";
   const total = `${isPartial ? "at least " : ""}${formatCount(keys + remaining, "key")}`;
   const count = remaining > 0 ? `${formatNumber(keys)} of ${total}` : total;
-  const rest = skipped > 0 ? `, and skipped ${formatNumber(skipped)}` : "";
+  const { skippedKeys: named = [] } = operation;
+  const names = named.length > 0 ? ` (${named.join(", ")}${skipped > named.length ? ", …" : ""})` : "";
+  const rest = skipped > 0 ? `, and skipped ${formatNumber(skipped)}${names}` : "";
   const doubt = remaining > 0 && unconfirmed.length > 0 ? ". A request is still unconfirmed" : "";
-  return `${VERBS[intent.kind]} ${count}${rest}${doubt}`;
+  return `${isRedo(intent) ? "Changed" : VERBS[intent.kind]} ${count}${rest}${doubt}`;
 }

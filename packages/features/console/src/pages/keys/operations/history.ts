@@ -1,13 +1,16 @@
 /** Finds an operation's writes in the cluster's history. */
 
 import { guardOf } from "@kvorum/key-formats/planner";
+import { orNull } from "../../../api/problem.ts";
 import type { Cluster, PastWrite } from "./cluster.ts";
 import {
+  isAtomicDeletion,
   type Journal,
   latest,
   type Operation,
   type Unconfirmed,
   update,
+  type Witness,
   type Writes,
 } from "./journal.ts";
 
@@ -25,6 +28,48 @@ export function digestOf(items: readonly (readonly unknown[])[]): number {
     sum = (sum + hash) | 0;
   }
   return sum;
+}
+
+/** Equals the digest of the request that made the writes. */
+export const digestOfWrites = (writes: readonly PastWrite[]): number =>
+  digestOf(writes.map(({ key, past, result }) => [key, guardOf(past), result?.value, result?.lease]));
+
+export function witnessOf(key: string, value: string, revision?: number): Witness {
+  return { key, revision, digest: digestOf([[value]]) };
+}
+
+/** Returns false if that is unknown, because the history has been compacted. */
+export async function isFromOtherHistory(cluster: Cluster, operation: Operation): Promise<boolean> {
+  const { intent, prefixes, transactions, witness } = operation;
+  if (witness === undefined) return false;
+  const newest = Math.max(...transactions);
+  if (newest > (await cluster.revision())) return true;
+  const wasEmpty = (revision: number) =>
+    orNull(cluster.wasEmpty(prefixes[0]!, revision), "Compacted");
+  const entry = await cluster.version(witness.key, witness.revision ?? newest);
+  if (entry === undefined) return (await wasEmpty(newest - 1)) !== null;
+  if (witnessOf(entry.key, entry.value).digest !== witness.digest) return true;
+  return isAtomicDeletion(intent) && (await wasEmpty(newest)) === false;
+}
+
+/** For a list, which must also work without a permission. A dialog checks again. */
+export async function isKnownAsForeign(cluster: Cluster, operation: Operation): Promise<boolean> {
+  return (await orNull(isFromOtherHistory(cluster, operation), "PermissionDenied")) === true;
+}
+
+/** Returns the operation that wrote `key` at `revision` of this cluster's history. */
+export async function operationAt(
+  cluster: Cluster,
+  journal: Journal,
+  revision: number,
+  key: string,
+): Promise<Operation | undefined> {
+  for (const operation of journal.read()) {
+    const { transactions, prefixes } = operation;
+    const isMatch = transactions.includes(revision) && prefixes.some((one) => key.startsWith(one));
+    if (isMatch && !(await isKnownAsForeign(cluster, operation))) return operation;
+  }
+  return undefined;
 }
 
 /** Yields the writes that have not been compacted. Those of one key are newest first. */
@@ -94,8 +139,7 @@ async function findApplied(
     const all = await Array.fromAsync(
       writesOf(cluster, { prefixes, transactions: [revision] }, true),
     );
-    const digest = digestOf(all.map(({ key, result }) => [key, result?.value, result?.lease]));
-    if (digest === transaction.digest)
+    if (digestOfWrites(all) === transaction.digest)
       return { revision, keys: transaction.keys, writes: all.length };
   }
   return null;
@@ -112,8 +156,14 @@ export function confirm(
     const unconfirmed = current.unconfirmed.filter(({ id }) => id !== request.id);
     // Another tab may have found the transaction before its response arrived.
     if (applied === null || current.transactions.includes(applied.revision)) return { unconfirmed };
+    const isNewest = current.transactions.every((revision) => revision < applied.revision);
     return {
       unconfirmed,
+      witness: isNewest ? request.witness : current.witness,
+      digest:
+        current.digest === undefined
+          ? undefined
+          : (current.digest + (request.transaction?.digest ?? 0)) | 0,
       transactions: [...current.transactions, applied.revision],
       keys: current.keys + applied.keys,
       writes: current.writes + applied.writes,

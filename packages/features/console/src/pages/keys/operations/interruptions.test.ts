@@ -6,11 +6,12 @@ import { SeededRandom } from "@kvorum/base";
 import { searchSeeds } from "@kvorum/base/testing";
 import { networkProblem, Problem } from "../../../api/problem.ts";
 import { ModelCluster, memoryJournal } from "../../../testing/model-cluster.ts";
-import { applyPlan, deleteAll } from "./apply.ts";
+import { applyPlan, deleteAll, deleteUnchanged, finishPlan } from "./apply.ts";
 import type { Cluster } from "./cluster.ts";
 import { REQUEST_LIFETIME_MS, settle } from "./history.ts";
 import {
   type Intent,
+  isAtomicDeletion,
   latest,
   moveOf,
   newOperation,
@@ -45,6 +46,7 @@ const INTENTS = {
   "rename into the source": { kind: "rename", source: "old/", target: "old/sub/", isPrefix: true },
   copy: { kind: "copy", source: "old/", target: "new/", isPrefix: true },
   "deletion of a prefix": { kind: "delete", source: "old/", isPrefix: true },
+  "deletion of a prefix in steps": { kind: "delete", source: "old/", isPrefix: true, isStepwise: true },
   "deletion of a key": { kind: "delete", source: "old/a", isPrefix: false },
   import: { kind: "import", prefix: "old/", fileName: "f", digest: 0, overwrites: true, form: {} },
   restore: { kind: "restore", source: "old/", isPrefix: true, revision: 2 },
@@ -143,14 +145,14 @@ class Run {
   async #attempt(operation: Operation): Promise<boolean> {
     const { journal, model } = this;
     const { intent } = operation;
-    if (intent.kind === "delete" && intent.isPrefix) {
+    if (isAtomicDeletion(intent)) {
       if ((await settle(this.#cluster, journal, operation)).keys > 0) return true;
-      if (await model.wasEmpty(intent.source, model.current)) return true;
+      if (await model.wasEmpty("old/", model.current)) return true;
       await this.#deliver();
       if ((await settle(model, journal, operation)).keys > 0) return true;
       // The dialog shows a new preview.
-      await deleteAll(this.#cluster, journal, { ...operation, revision: model.current });
-      return true;
+      const [sample] = await model.range("old/");
+      return await deleteAll(this.#cluster, journal, { ...operation, revision: model.current }, sample);
     }
     const plan = await planOperation(this.#cluster, journal, operation, { entries });
     if (plan.steps.length > 0) await applyPlan(this.#cluster, journal, plan, () => {});
@@ -168,7 +170,7 @@ class Run {
         this.#onReload = () => resolve(null);
       });
       const isDone = await Promise.race([this.#attempt(operation), reloaded]).catch((error) => {
-        if (error instanceof Problem || /because another client/.test(error.message)) return null;
+        if (error instanceof Problem) return null;
         throw error;
       });
       await this.#checkCounts(operation);
@@ -220,7 +222,7 @@ class Run {
       writes.length,
       "a key is written twice",
     );
-    if (intent.kind === "delete" && intent.isPrefix) return;
+    if (isAtomicDeletion(intent)) return;
     const move = moveOf(operation);
     for (const { key, revision, past, result } of writes) {
       const isMoved =
@@ -315,5 +317,52 @@ for (const [title, intent] of Object.entries(INTENTS)) {
         }
       }
     }
+  });
+}
+
+/** Before every request, another client rewrites `hot` and creates a key next to it. */
+function withSteadyWriter(model: ModelCluster, hot: string): Cluster {
+  let budget = 12;
+  return new Proxy(model, {
+    get: (_, name: keyof Cluster) =>
+      name === "now"
+        ? model.now
+        : (...args: unknown[]) => {
+            model.set({ [hot]: `hot ${model.current}`, ...(budget-- > 0 && { [`${hot}${budget}`]: "" }) });
+            return (model[name] as (...args: unknown[]) => unknown)(...args);
+          },
+  });
+}
+
+for (const [title, intent] of Object.entries(INTENTS)) {
+  if (title === "deletion of a key") continue;
+  test(`${title}: it and its undo finish beside a steady writer, and name its key`, async () => {
+    const { model, journal } = new Run(1, intent, false, { kind: "rejected", at: -1 });
+    const isQuiet = ([key]: [string, string]) => !/\/[bd]/.test(key);
+    const quiet = (values: Record<string, string>) =>
+      Object.fromEntries(Object.entries(values).filter(isQuiet));
+    const run = async (next: Intent, hot: string) => {
+      const operation = newOperation(next, model.current, 0);
+      const cluster = withSteadyWriter(model, hot);
+      if (isAtomicDeletion(next))
+        await deleteUnchanged(cluster, journal, operation, model.state().get("old/a")!);
+      else {
+        const preview = await planOperation(model, journal, operation, { entries });
+        await finishPlan(cluster, journal, preview, { entries });
+      }
+      const finished = latest(journal, operation);
+      assert.match(model.values()[hot]!, /^hot/);
+      assert.equal(finished.remaining, 0);
+      assert.ok(finished.skippedKeys!.some((key) => key.startsWith(hot)), `${finished.skippedKeys}`);
+      return finished;
+    };
+    const before = model.values();
+    const operation = await run(intent, intent.kind === "copy" ? "new/b" : "old/b");
+    assert.deepEqual(quiet(model.values()), quiet(expectedState(intent, before)));
+    const written = model.log.findLast(({ key, author }) => author === "console" && /\/[cd]$/.test(key))!;
+    await run(undoIntent(operation, ""), written.key);
+    const others = (values: Record<string, string>) =>
+      Object.entries(quiet(values)).filter(([key]) => !key.startsWith(written.key)).sort();
+    assert.deepEqual(others(model.values()), others(before));
   });
 }

@@ -18,11 +18,28 @@ export interface Writes {
   readonly transactions: readonly number[];
   /** The number of puts and deletions, if it is known. */
   readonly writes?: number;
+  /** The sum of the transactions' digests, if it is known. */
+  readonly digest?: number | undefined;
+}
+
+/**
+ * One version of a key that a transaction wrote or deleted. It identifies the history, because a
+ * cluster that has been restored or created again can reuse both its ID and its revisions.
+ */
+export interface Witness {
+  readonly key: string;
+  /** Absent if the transaction itself writes this version. */
+  readonly revision?: number | undefined;
+  readonly digest: number;
 }
 
 export type Intent =
   | ({ readonly kind: "rename" | "copy" } & Selection & Move)
-  | ({ readonly kind: "delete" } & Selection)
+  | ({
+      readonly kind: "delete";
+      /** Deletes a prefix key by key, so that it can skip some. */
+      readonly isStepwise?: boolean;
+    } & Selection)
   | ({ readonly kind: "restore"; readonly revision: number } & Selection)
   | {
       readonly kind: "import";
@@ -65,9 +82,10 @@ export interface Unconfirmed {
     readonly digest: number;
     readonly keys: number;
   } | null;
+  readonly witness?: Witness | undefined;
 }
 
-/** It holds neither values nor a list of keys. The cluster's history has those. */
+/** It holds neither values nor a list of all keys. The cluster's history has those. */
 export interface Operation extends Writes {
   readonly id: string;
   readonly intent: Intent;
@@ -83,6 +101,10 @@ export interface Operation extends Writes {
   readonly isPartial?: boolean;
   /** The number of keys that its latest plan skips. */
   readonly skipped: number;
+  /** The first few of them. */
+  readonly skippedKeys?: readonly string[];
+  /** The witness of the newest transaction. */
+  readonly witness?: Witness | undefined;
   readonly unconfirmed: readonly Unconfirmed[];
 }
 
@@ -98,7 +120,7 @@ export const newId = (): string => crypto.getRandomValues(new BigUint64Array(1))
 
 /** The journal has the operation only once it sends its first write. */
 export function newOperation(intent: Intent, revision: number, startedAt: number): Operation {
-  const counts = { writes: 0, keys: 0, remaining: 0, skipped: 0 };
+  const counts = { writes: 0, digest: 0, keys: 0, remaining: 0, skipped: 0 };
   const lists = { prefixes: prefixesOf(intent), transactions: [], unconfirmed: [] };
   return { id: newId(), intent, revision, startedAt, ...counts, ...lists };
 }
@@ -113,18 +135,6 @@ function prefixesOf(intent: Intent): readonly string[] {
 
 export const find = (journal: Journal, id: string | undefined): Operation | undefined =>
   journal.read().find((one) => one.id === id);
-
-/**
- * Returns the operation that wrote `key` at `revision`. The revision alone is not enough, because a
- * cluster that has been restored or created again reuses revisions.
- */
-export const operationAt = (journal: Journal, revision: number, key: string) =>
-  journal
-    .read()
-    .find(
-      ({ transactions, prefixes }) =>
-        transactions.includes(revision) && prefixes.some((prefix) => key.startsWith(prefix)),
-    );
 
 /** Returns the journal's record, which a lost response or another tab may have changed. */
 export const latest = (journal: Journal, operation: Operation): Operation =>
@@ -150,16 +160,43 @@ export function moveOf({ intent }: Operation): Move | undefined {
   return { source: intent.subjectMove.target, target: intent.subjectMove.source };
 }
 
-/** Returns the operation that undoes `operation`, if one has been started. */
-export const undoOf = (journal: Journal, { id }: Operation): Operation | undefined =>
-  journal.read().find(({ intent }) => "of" in intent && intent.of === id);
+export const isAtomicDeletion = (intent: Intent): boolean =>
+  intent.kind === "delete" && intent.isPrefix && intent.isStepwise !== true;
+
+/**
+ * Returns the operation that undoes `operation`, if one has been started. Restoring all keys of a
+ * deletion under Recently deleted also undoes it.
+ */
+export function undoOf(journal: Journal, operation: Operation): Operation | undefined {
+  const { id, keys, prefixes, startedAt, transactions } = operation;
+  const undo = journal.read().find(({ intent }) => "of" in intent && intent.of === id);
+  if (undo !== undefined || operation.intent.kind !== "delete") return undo;
+  const source = prefixes[0]!;
+  const restores = journal
+    .read()
+    .filter(
+      ({ intent, ...restore }) =>
+        intent.kind === "undelete" &&
+        restore.startedAt >= startedAt &&
+        transactions.includes(intent.deletedAt) &&
+        (source.startsWith(intent.prefix) || intent.prefix.startsWith(source)),
+    );
+  const covered = restores.reduce((sum, one) => sum + one.keys + one.remaining + one.skipped, 0);
+  return covered >= keys ? restores[0] : undefined;
+}
+
+/** Returns the undo of `operation`, the undo of that undo, and so on. */
+export function undosOf(journal: Journal, operation: Operation): Operation[] {
+  const undo = undoOf(journal, operation);
+  return undo === undefined ? [] : [undo, ...undosOf(journal, undo)];
+}
 
 /** @param title - describes the operation. */
 export function undoIntent(operation: Operation, title: string): Intent {
-  const { id: of, intent, prefixes, transactions, writes } = operation;
+  const { id: of, intent, prefixes, transactions, writes, digest } = operation;
   // Unlike an undo, this needs no list of all writes, so its size is not limited.
-  if (intent.kind === "delete" && intent.isPrefix)
-    return { kind: "undelete", prefix: intent.source, deletedAt: transactions[0]!, of };
-  const subject = { prefixes, transactions, writes };
+  if (isAtomicDeletion(intent))
+    return { kind: "undelete", prefix: prefixes[0]!, deletedAt: transactions[0]!, of };
+  const subject = { prefixes, transactions, writes, digest };
   return { kind: "undo", title, of, subject, subjectMove: moveOf(operation) };
 }

@@ -61,21 +61,12 @@ describe("operations on many keys", { skip: skipWithoutBrowser }, () => {
     await submit(page, "Rename");
     await shows(page, "Renamed 200 keys");
     await button(page, "Undo").click();
-    const mayPlan = Promise.withResolvers<void>();
     await intercept(page, 2, async (route) => {
       await fixture.put({ "services/k170": "theirs" });
-      await page.route("**/timeline?*", (read) => mayPlan.promise.then(() => read.fallback()));
       await route.fallback();
     });
-    await press(page, "Undo");
-    await shows(page, "another client has changed services/k170");
-    // The plan that was partly applied is not offered again.
-    assert.equal(await page.getByText("200 to create").count(), 0);
-    assert.ok(await button(page, "Continue").isDisabled());
-    mayPlan.resolve();
-    await shows(page, "Reverted 64 of 199 keys, and skipped 1");
-    await assertAccessible(page);
-    await submit(page, "Continue");
+    await submit(page, "Undo");
+    await shows(page, "Reverted 199 keys, and skipped 1 (services/k170)");
     assert.deepEqual(await stored("services/"), { "services/k170": "theirs" });
 
     await page.goto(fixture.url("changes?tab=operations"));
@@ -95,6 +86,7 @@ describe("operations on many keys", { skip: skipWithoutBrowser }, () => {
     await press(page, "Rename");
     await shows(page, "may have been applied");
     await shows(page, "Renamed 128 of 200 keys.");
+    await assertAccessible(page);
     await page.goto(fixture.url("changes?tab=deleted&prefix=old/"));
     await shows(page, "No deleted keys to restore");
     await page.goto(fixture.url("changes?prefix=new/"));
@@ -139,9 +131,12 @@ describe("operations on many keys", { skip: skipWithoutBrowser }, () => {
       assert.ok((await fetch(url, { method: "POST", body: JSON.stringify({ targetID }) })).ok);
       await route.fallback();
     });
-    await press(page, "Rename");
-    await shows(page, "did not include 1 more key, such as from/late");
-    await shows(page, "1 to create");
+    await submit(page, "Rename");
+    await shows(page, "Renamed 130 keys, and skipped 1 (from/late)");
+    await page.getByRole("link", { name: "Changes" }).click();
+    await page.getByRole("tab", { name: "Operations" }).click();
+    await button(page, "Continue").click();
+    await page.getByLabel("Move it too").check();
     await submit(page, "Continue");
     await shows(page, "Renamed 131 keys");
     assert.deepEqual(await stored("from/"), {});

@@ -10,7 +10,7 @@ import { noteWrite, readAll } from "../data/store.ts";
 import { readKeys } from "../data/transactions.ts";
 import type { Cluster, StoredKey, Write } from "./cluster.ts";
 
-const stored = ({ key, value = "", lease, revision }: Entry): StoredKey => ({
+export const stored = ({ key, value = "", lease, revision }: Entry): StoredKey => ({
   key,
   value,
   lease,

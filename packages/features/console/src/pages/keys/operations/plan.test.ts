@@ -3,11 +3,11 @@ import { test } from "node:test";
 import { BULK_BYTES } from "@kvorum/key-formats/limits";
 import { networkProblem, Problem } from "../../../api/problem.ts";
 import { ModelCluster, memoryJournal } from "../../../testing/model-cluster.ts";
-import { applyPlan, deleteAll } from "./apply.ts";
+import { applyPlan, deleteAll, finishPlan } from "./apply.ts";
 import type { Write } from "./cluster.ts";
-import { resultOf } from "./describe.ts";
-import { REQUEST_LIFETIME_MS, settle } from "./history.ts";
-import { type Intent, latest, newOperation, type Operation, undoIntent } from "./journal.ts";
+import { resultOf, reversalOf, stateOf, titleOf } from "./describe.ts";
+import { isFromOtherHistory, REQUEST_LIFETIME_MS, settle } from "./history.ts";
+import { type Intent, latest, newOperation, type Operation, undoIntent, undosOf } from "./journal.ts";
 import { type PlanOptions, planOperation } from "./plan.ts";
 
 function setUp(values: Record<string, string> = {}) {
@@ -48,7 +48,7 @@ test("an undo names a renamed key that has changed, and moves it back only on re
   model.set({ "b/1": "newer", "b/2": null, "a/3": "recreated" });
   const { conflicts, kept } = await plan(undoing);
   assert.deepEqual([conflicts.map((step) => step[1]!.key), kept], [["b/1"], ["b/2", "a/3"]]);
-  assert.equal(resultOf(await apply(undoing)), "Reverted 1 key, and skipped 3");
+  assert.equal(resultOf(await apply(undoing)), "Reverted 1 key, and skipped 3 (b/1, b/2, a/3)");
   assert.deepEqual(model.values(), { "b/1": "newer", "a/3": "recreated", "b/3": "3", "a/4": "4" });
   await apply(undoing, { includesConflicts: true });
   assert.deepEqual(model.values(), { "a/1": "newer", "a/3": "recreated", "b/3": "3", "a/4": "4" });
@@ -63,27 +63,92 @@ test("an undo can be undone, also if the rename has overwritten a key in its own
   const after = model.values();
   const undone = await apply(undo(renamed));
   assert.deepEqual([model.values(), undone.keys], [before, 2]);
-  assert.equal((await plan(undo(renamed))).skipped, 0);
+  assert.equal((await plan(undo(renamed))).skippedKeys.length, 0);
   assert.equal((await apply(undo(undone))).keys, 2);
   assert.deepEqual(model.values(), after);
 });
 
-test("a conflict is named before the first write, and can then be skipped or included", async () => {
+test("a key that changes after the preview is skipped and named, and can then be included", async () => {
   const { model, journal, start, plan, apply } = setUp(FOUR);
   const operation = start(rename("a/", "b/"));
   const preview = await plan(operation);
   model.set({ "b/4": "theirs", "a/3": "newer", "a/5": "5" });
-  await assert.rejects(
-    applyPlan(model, journal, preview, () => {}),
-    /changed a\/3 and 1 other key/,
-  );
-  assert.deepEqual(journal.read(), []);
-  assert.equal(resultOf(await apply(operation, {}, 2)), "Renamed 2 of 4 keys, and skipped 1");
-  await apply(operation);
-  const moved = { "b/1": "1", "b/2": "2", "b/3": "newer", "b/5": "5" };
-  assert.deepEqual(model.values(), { ...moved, "a/4": "4", "b/4": "theirs" });
+  await finishPlan(model, journal, preview);
+  assert.equal(resultOf(latest(journal, operation)), "Renamed 2 keys, and skipped 3 (a/3, b/4, a/5)");
   assert.equal(resultOf(await apply(operation, { includesConflicts: true })), "Renamed 5 keys");
-  assert.deepEqual(model.values(), { ...moved, "b/4": "4" });
+  assert.deepEqual(model.values(), { "b/1": "1", "b/2": "2", "b/3": "newer", "b/4": "4", "b/5": "5" });
+});
+
+test("an included key is tried again, but a later conflict on another key is not included", async () => {
+  const { model, journal, start, plan } = setUp({ "a/1": "1", "a/2": "2" });
+  const operation = start(rename("a/", "b/"));
+  const stale = await plan(operation);
+  model.set({ "a/1": "x", "a/2": "x" });
+  await assert.rejects(finishPlan(model, journal, stale), /Nothing .* a\/1 and 1 other key/);
+  assert.deepEqual(journal.read(), []);
+  const options = { includesConflicts: true };
+  const preview = await plan(operation, options);
+  model.set({ "a/1": "y", "b/2": "theirs" });
+  await finishPlan(model, journal, preview, options);
+  assert.deepEqual(model.values(), { "b/1": "y", "a/2": "x", "b/2": "theirs" });
+});
+
+test("an operation from another history is neither undone nor continued", async () => {
+  const deletion = { kind: "delete", source: "a/", isPrefix: true } as const;
+  const cleared = { "a/1": null, "a/2": null };
+  const values = { "a/1": "1", "a/2": "2" };
+  const copy = { ...rename("a/", "a/b"), kind: "copy" } as Intent;
+  for (const [intent, isListed, ...history] of [
+    [copy, true, values],
+    [copy, true, values, { "a/b1": "theirs", "a/b2": "2" }],
+    [copy, false, values, { "a/b1": "1", "a/b2": "theirs" }],
+    [copy, true, values, { other: "1" }],
+    [deletion, true, { "a/1": "theirs", "a/2": "2" }, cleared],
+    [deletion, true, values, { "a/1": null }],
+    [{ ...deletion, isStepwise: true }, false, values, { "a/1": "theirs", "a/2": null }],
+  ] as const) {
+    const { model, journal, start, apply, undo } = setUp(values);
+    const started = start(intent);
+    if (intent === deletion) await deleteAll(model, journal, started, model.state().get("a/1"));
+    else await apply(started);
+    const operation = latest(journal, started);
+    assert.equal(await isFromOtherHistory(model, operation), false);
+    const other = new ModelCluster();
+    for (const writes of history) other.set(writes);
+    assert.equal(await isFromOtherHistory(other, operation), isListed);
+    await assert.rejects(planOperation(other, journal, undo(operation)), /another cluster/);
+    if (isListed) await assert.rejects(planOperation(other, journal, operation), /another cluster/);
+  }
+});
+
+test("the state and the titles follow each undo and redo", async () => {
+  const { journal, run, start, apply } = setUp(FOUR);
+  const renamed = await run(rename("a/", "b/"));
+  let last = renamed;
+  for (const [verb, state] of [
+    ["Undo", "Undone"],
+    ["Redo", "Redone"],
+    ["Undo", "Undone"],
+  ]) {
+    assert.equal(reversalOf(last.intent), verb);
+    last = await apply(start(undoIntent(last, titleOf(last.intent))));
+    assert.equal(titleOf(last.intent), `${verb}: Rename a/ to b/`);
+    assert.equal(stateOf(renamed, undosOf(journal, renamed)), state);
+  }
+});
+
+test("a deletion is undone once Recently deleted has restored all of its keys", async () => {
+  const { model, journal, start, run } = setUp(FOUR);
+  const started = start({ kind: "delete", source: "a/", isPrefix: true });
+  await deleteAll(model, journal, started);
+  const [deletion, deletedAt] = [latest(journal, started), model.current];
+  for (const [prefix, state] of [
+    ["a/1", "Finished"],
+    ["", "Undone"],
+  ] as const) {
+    await run({ kind: "undelete", prefix, deletedAt });
+    assert.equal(stateOf(deletion, undosOf(journal, deletion)), state);
+  }
 });
 
 test("after a compaction, a rename can be continued, but not undone", async () => {
@@ -260,7 +325,7 @@ test("a new plan updates the counts of the record", async () => {
   const copy = await apply(start({ ...rename("a/", "b/"), kind: "copy" } as Intent));
   model.set({ "a/1": "newer", "a/5": "5", "a/6": "6", "b/6": "theirs" });
   await plan(copy);
-  assert.equal(resultOf(latest(journal, copy)), "Copied 4 of 5 keys, and skipped 1");
+  assert.equal(resultOf(latest(journal, copy)), "Copied 4 of 5 keys, and skipped 1 (b/6)");
 });
 
 test("an undo skips a whole rename if the key that it overwrote had a lease that has expired", async () => {
@@ -269,8 +334,8 @@ test("an undo skips a whole rename if the key that it overwrote had a lease that
   const undoing = undo(await run(rename("a/", "b/")));
   model.revoke("L");
   model.set({ "b/2": "newer" });
-  const { steps, skipped } = await plan(undoing, { includesConflicts: true });
-  assert.deepEqual([steps, skipped], [[], 2]);
+  const { steps, skippedKeys } = await plan(undoing, { includesConflicts: true });
+  assert.deepEqual([steps, skippedKeys.length], [[], 2]);
 });
 
 test("a deletion that is restored in parts is unfinished until its last part", async () => {

@@ -10,10 +10,10 @@ import {
   draftRestorePrefix,
   draftUndelete,
 } from "./drafts.ts";
-import { settle, writesOf } from "./history.ts";
+import { isFromOtherHistory, settle, writesOf } from "./history.ts";
 import { find, type Journal, type Operation, update } from "./journal.ts";
 import type { Draft, PlannedChange, Step } from "./steps.ts";
-import { draftUndo } from "./undo.ts";
+import { draftUndo, otherHistory } from "./undo.ts";
 
 export interface PlanOptions {
   /** The contents of an import's file. */
@@ -29,8 +29,17 @@ export interface Plan extends Required<Draft> {
   readonly operation: Operation;
   /** A revision that precedes all reads of the plan. */
   readonly revision: number;
-  /** The number of keys that it leaves as they are, because of a conflict or an expired lease. */
-  readonly skipped: number;
+  /** The keys that it leaves as they are, because of a conflict or an expired lease. */
+  readonly skippedKeys: readonly string[];
+}
+
+/** The record of an operation names this many of the keys that it has skipped. */
+const NAMED_KEYS = 5;
+
+/** Returns the key of a conflicting step that another client has written. */
+export function conflictKeyOf({ intent, revision }: Operation, step: Step): string {
+  if (intent.kind === "undo") return step[1]!.key;
+  return step.find(({ modRevision }) => modRevision > revision)!.key;
 }
 
 /** The keys that an operation has already written. */
@@ -100,6 +109,9 @@ export async function planOperation(
   options: PlanOptions = {},
 ): Promise<Plan> {
   const operation = await settle(cluster, journal, started);
+  const subject = find(journal, "of" in operation.intent ? operation.intent.of : undefined);
+  for (const one of [operation, subject])
+    if (one && (await isFromOtherHistory(cluster, one))) throw otherHistory();
   const revision = await cluster.revision();
   const own = await OwnWrites.read(cluster, operation);
   const draft = await draftOf(cluster, journal, operation, own, options);
@@ -108,23 +120,31 @@ export async function planOperation(
     return await planOperation(cluster, journal, operation, options);
   const { expired = [], notes = [], isPartial = false } = draft;
   const [conflicts, kept] = [[...(draft.conflicts ?? [])], [...(draft.kept ?? [])]];
+  const isNewer = ({ modRevision }: PlannedChange) => modRevision > operation.revision;
   const due: Step[] = [];
   for (const step of draft.steps) {
     if (step.some((change) => own.has(change.key) || own.isLatest(change))) {
       const changed = step.findLast((change) => !own.isLatest(change));
       if (changed) kept.push(changed.key);
-    } else if (operation.intent.kind !== "undo" && step[0]!.modRevision > operation.revision)
+    } else if (operation.intent.kind !== "undo" && step.some(isNewer))
       conflicts.push(step);
     else due.push(step);
   }
   const steps = options.includesConflicts ? [...due, ...conflicts] : due;
-  const skipped = due.length + conflicts.length - steps.length + kept.length + expired.length;
-  const plan = { operation, revision, steps, conflicts, kept, expired, notes, skipped, isPartial };
+  const excluded = options.includesConflicts ? [] : conflicts;
+  const skippedKeys = [...excluded.map((step) => conflictKeyOf(operation, step)), ...kept, ...expired];
+  const skips = { conflicts, kept, expired, skippedKeys };
+  const plan = { operation, revision, steps, notes, isPartial, ...skips };
   if (find(journal, operation.id)) update(journal, operation, () => countsOf(plan, 0));
   return plan;
 }
 
 /** Returns the counts for the operation's record, once `done` steps of the plan are applied. */
-export function countsOf({ steps, skipped, isPartial }: Plan, done: number) {
-  return { remaining: steps.length - done + Number(isPartial), skipped, isPartial };
+export function countsOf({ steps, skippedKeys, isPartial }: Plan, done: number) {
+  return {
+    remaining: steps.length - done + Number(isPartial),
+    skipped: skippedKeys.length,
+    skippedKeys: skippedKeys.slice(0, NAMED_KEYS),
+    isPartial,
+  };
 }

@@ -3,18 +3,24 @@
 import { BULK_BYTES, BULK_KEYS } from "@kvorum/key-formats/limits";
 import { isSuperseded } from "@kvorum/key-formats/planner";
 import type { Cluster, PastWrite, StoredKey } from "./cluster.ts";
-import { writesOf } from "./history.ts";
+import { digestOfWrites, writesOf } from "./history.ts";
 import type { Move, Writes } from "./journal.ts";
 import { type Draft, deletion, expiryOf, isNoOp, put, type Step } from "./steps.ts";
 
 type KeyState = PastWrite & { readonly current: StoredKey | undefined };
 
+export const otherHistory = (): Error =>
+  new Error(
+    "This operation was made on another cluster, or before this one was restored or created again.",
+  );
+
 /** @throws Error unless the history has exactly the recorded writes. */
 async function readWrites(cluster: Cluster, subject: Writes): Promise<PastWrite[]> {
   const byKey = new Map<string, PastWrite>();
-  let [count, bytes] = [0, 0];
+  let [count, bytes, digest] = [0, 0, 0];
   for await (const write of writesOf(cluster, subject, true)) {
     if (!byKey.has(write.key)) byKey.set(write.key, write);
+    digest = (digest + digestOfWrites([write])) | 0;
     bytes += write.past?.value.length ?? 0;
     // A rename makes two writes for each key.
     if (++count > 4 * BULK_KEYS || bytes > 4 * BULK_BYTES)
@@ -24,6 +30,7 @@ async function readWrites(cluster: Cluster, subject: Writes): Promise<PastWrite[
     throw new Error(
       "This cannot be undone, because its history has been compacted, or you may no longer read it.",
     );
+  if (digest !== (subject.digest ?? digest)) throw otherHistory();
   return [...byKey.values()].reverse();
 }
 
