@@ -36,3 +36,18 @@ test("a change finds only the write that made it, however many newer records the
   assert.deepEqual(await found("b/1", 4), ["DeleteRange1"]);
   assert.equal((await api.send("GET /audit?revision=2")).status, 400);
 });
+
+test("a lease ID finds its grant, its writes and its revocation", async (t) => {
+  const { url, records } = await startAuditedMember(t, {});
+  const api = new PlainClient(url);
+  for (const ID of ["171", "172"])
+    await api.send("POST /rpc/lease/grant", { body: { ID, TTL: 600 } });
+  await api.send("POST /txn", { body: { do: [{ put: "a", value: "x", lease: "ab" }] } });
+  await api.send("DELETE /leases/ab");
+  await records();
+  const { json } = await api.send("GET /audit?lease=00AB&reads=false");
+  assert.deepEqual(
+    json.records.map(({ method }: { method: string }) => method),
+    ["LeaseRevoke", "Txn", "LeaseGrant"],
+  );
+});

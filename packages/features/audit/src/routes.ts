@@ -15,6 +15,7 @@ import {
 } from "@kvorum/feature-kit";
 import { VERBS } from "./event.ts";
 import { MAX_CONCURRENT_SEARCHES } from "./limits.ts";
+import { hexId } from "./output/format.ts";
 import type { LogFile } from "./output/log-file.ts";
 import { type Change, type Cursor, search } from "./output/search.ts";
 
@@ -60,6 +61,7 @@ export function auditFeature(log: {
       prefix: parameter.bytes(
         "Only the records whose keys or ranges include a key with this prefix.",
       ),
+      lease: parameter.leaseId("Only the records that name this lease."),
       failed: parameter.boolean("Only the requests that failed, or only those that succeeded."),
       reads: parameter.boolean(
         "With false, omit successful reads and watches, and searches of this log.",
@@ -86,6 +88,7 @@ export function auditFeature(log: {
         user: query.user && bytesToUtf8(query.user),
         verb: query.verb,
         prefix: query.prefix && bytesToLatin1(query.prefix),
+        lease: query.lease === undefined ? undefined : hexId(query.lease),
         isFailed: query.failed,
         omitsReads: query.reads === false,
         change: changeOf(calls, query),

@@ -17,6 +17,8 @@ export interface Filter {
   readonly verb?: string | undefined;
   /** Matches a record whose keys or ranges include a key with this prefix. */
   readonly prefix?: ByteText | undefined;
+  /** In hexadecimal, without leading zeros. */
+  readonly lease?: string | undefined;
   readonly isFailed?: boolean | undefined;
   /** Omits successful reads, watches and searches. */
   readonly omitsReads?: boolean;
@@ -127,12 +129,13 @@ function parse(line: Buffer): Fields | null {
 }
 
 function matches(record: Fields, filter: Filter): boolean {
-  const { user, verb, prefix, isFailed, omitsReads, change } = filter;
+  const { user, verb, prefix, lease, isFailed, omitsReads, change } = filter;
   if (omitsReads === true && isSuccessfulRead(record)) return false;
   if (change !== undefined && !hasMade(record, change)) return false;
   if (user !== undefined && record["user"] !== user && record["claimed_user"] !== user)
     return false;
   if (verb !== undefined && record["verb"] !== verb) return false;
+  if (lease !== undefined && !hasLease(record, lease)) return false;
   if (isFailed !== undefined && isFailed !== ((record["code"] ?? "OK") !== "OK")) return false;
   return prefix === undefined || touches(record, prefix);
 }
@@ -160,12 +163,16 @@ function writes(record: Fields, key: ByteText): boolean {
   return start === key || (start < key && (end === "\0" || end > key));
 }
 
+const operationsOf = (record: Fields) =>
+  [record["ops"] ?? [], record["failure_ops"] ?? []].flat() as Fields[];
+
+function hasLease(record: Fields, lease: string): boolean {
+  return record["lease"] === lease || operationsOf(record).some((one) => hasLease(one, lease));
+}
+
 function touches(record: Fields, prefix: ByteText): boolean {
   const key = bytesOf(record, "key");
-  if (key === null) {
-    const operations = [record["ops"] ?? [], record["failure_ops"] ?? []].flat() as Fields[];
-    return operations.some((operation) => touches(operation, prefix));
-  }
+  if (key === null) return operationsOf(record).some((operation) => touches(operation, prefix));
   const end = bytesOf(record, "range_end") ?? "";
   return key.startsWith(prefix) || (key < prefix && (end === "\0" || end > prefix));
 }

@@ -93,7 +93,14 @@ export async function problemOf(response: Response, isRead: boolean): Promise<Pr
   if (headers.get("Content-Type") === "application/problem+json") {
     // The member sends its 401 as a 403, so that the browser keeps the password of a reverse proxy.
     const isChallenge = headers.has("WWW-Authenticate");
-    return new Problem({ ...(await response.json()), ...(isChallenge && { status: 401 }) });
+    const document: ProblemDocument = await response.json();
+    // A schema's rejection has the general code of an invalid request.
+    const isViolation = /^the value of .* violates the schema of /s.test(document.detail ?? "");
+    return new Problem({
+      ...document,
+      ...(isChallenge && { status: 401 }),
+      ...(isViolation && { title: "The value does not match its schema" }),
+    });
   }
   return new Problem({
     code: "Http",

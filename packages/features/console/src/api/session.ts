@@ -51,7 +51,12 @@ export async function signIn(user: string, password: string): Promise<void> {
 /** Revokes and discards the token, and reloads the page to discard all data that was read with it. */
 export async function signOut(): Promise<void> {
   storeToken(null);
-  storeSignOutWarning(await revokeToken());
+  const warning = await revokeToken();
+  // Only a user with the root role can change a password.
+  const remedy = session.peek()?.isRoot
+    ? "change your password on the Access page"
+    : "ask an administrator to change your password";
+  storeSignOutWarning(warning && `${warning} To revoke it now, ${remedy}.`);
   location.reload();
 }
 
@@ -61,7 +66,7 @@ async function revokeToken(): Promise<string | null> {
     const { stillValidOn } = await call<{ stillValidOn: string[] }>("POST", "logout", {
       promptsForSignIn: false,
       retries: false,
-      signal: AbortSignal.timeout(SIGN_OUT_TIMEOUT_MS),
+      timeoutMs: SIGN_OUT_TIMEOUT_MS,
     });
     if (stillValidOn.length === 0) return null;
     return `Your token stays valid on ${stillValidOn.join(", ")} until it expires.`;

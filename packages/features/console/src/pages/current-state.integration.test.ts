@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, describe, test } from "node:test";
-import { TemporaryDirectory } from "@kvorum/testkit";
+import { freePorts, TemporaryDirectory } from "@kvorum/testkit";
 import type { Page, Route } from "playwright-core";
 import type { Entry, RangePage } from "../api/types.ts";
 import { assertAccessible, signIn, skipWithoutBrowser } from "../testing/browser.ts";
@@ -159,6 +159,7 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     await page.getByRole("row", { name: `Holder ${third.lease}` }).waitFor();
     await act(second.lease);
     await close(page, "Remove from queue");
+    await page.locator(".table:focus").waitFor();
     assert.equal(await queued(), 1);
   });
 
@@ -331,7 +332,7 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     await says(page, "Authentication is already on.");
   });
 
-  test("draining a node names the services that it would leave empty", async (t) => {
+  test("draining a node names the services that it empties, and outlasts the resumption of an instance", async (t) => {
     for (const [path, node] of [
       ["alone/a", "n1"],
       ["shared/a", "n1"],
@@ -341,6 +342,15 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     const page = await fixture.open(t, "services?tab=nodes");
     await button(page, "Drain n1").click();
     await says(page, "Clients will not find alone at all.");
+    await close(page, "Drain");
+    await page.locator("[aria-label='Resume n1']:focus").waitFor();
+
+    await fixture.api("PUT", "services/shared/a/drain?reason=kernel");
+    await page.getByRole("tab", { name: "Services" }).click();
+    await page.getByLabel("Filter").fill("KERNEL");
+    await page.getByRole("link", { name: "shared" }).click();
+    await choose(page, "a", "Resume");
+    await page.getByText(/Resumed shared\/a, but it is still not listed: .*n1/).waitFor();
   });
 
   test("the restore command includes the writes since the archive was listed", async (t) => {
@@ -389,5 +399,15 @@ describe("the console acts on the current state", { skip: skipWithoutBrowser }, 
     await says(page, "The cluster will be unavailable");
     await submitButton(page, "Remove member").click();
     await says(page, /m2 was not removed.*m3 is unreachable/);
+    await close(page, "Cancel");
+
+    await button(page, "Defragment").click();
+    await says(page, "This omits the unreachable m3");
+    await close(page, "Cancel");
+    await button(page, "Add member").click();
+    await page.getByLabel("Name").fill("m4");
+    await page.getByLabel("Peer URLs").fill(`http://127.0.0.1:${(await freePorts(1))[0]}`);
+    await submitButton(page, "Add member").click();
+    await says(page, /m4 was not added.*m3 is unreachable/);
   });
 });

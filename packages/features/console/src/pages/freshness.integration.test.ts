@@ -31,6 +31,7 @@ describe("every page", { skip: skipWithoutBrowser }, () => {
   before(async () => {
     ({ page, faults } = await openTab(fixture.browser, fixture.url("leases"), {}));
     network = await Network.install(page);
+    await page.reload();
     // Otherwise each of doctor's runs observes the cluster for five seconds.
     await page.route("**/api/v1/doctor?*", (route) =>
       route.fulfill({ json: { findings: [], checks } }),
@@ -76,11 +77,12 @@ describe("every page", { skip: skipWithoutBrowser }, () => {
     audit: () => put("audited-key"),
   };
 
-  for (const { id } of pages) {
+  for (const { id, title } of pages) {
     test(id, async () => {
       const change = changes[id];
       assert.ok(change, `add a change for the page ${id}`);
-      await page.goto(fixture.url(id));
+      await page.getByRole("link", { name: title, exact: true }).click();
+      await page.getByRole("heading", { name: title, level: 1 }).waitFor();
       await settled(page);
       const main = page.locator("main");
       await network.advanceUntil(main.getByText(await change()), "visible", STEP_MS);

@@ -46,6 +46,12 @@ describe("long lists", { skip: skipWithoutBrowser }, () => {
     assert.equal(await page.evaluate(() => document.activeElement!.ariaLabel), "Next page");
     await page.reload();
     await page.getByText("Page 3 of").waitFor();
+    await button(page, "First page").click();
+    await page.getByText("Page 1 of").waitFor();
+    await page.getByLabel("Go to page").fill("2");
+    await page.keyboard.press("Enter");
+    await page.getByText("Page 2 of").waitFor();
+    assert.ok((await page.locator("thead").boundingBox())!.y >= 0);
 
     await page.getByLabel("Filter").fill(`JOB/${padded(LEASES - 1)}`);
     await page.getByText("1 lease", { exact: true }).waitFor();

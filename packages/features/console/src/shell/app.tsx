@@ -12,6 +12,7 @@ import { ToastHost } from "../ui/toast.tsx";
 import { useConnection } from "./connection.ts";
 import { CurrentPage } from "./current-page.tsx";
 import { DataNotice } from "./data-notice.tsx";
+import { useKeptFocus } from "./keep-focus.ts";
 import { openPalette, useShortcuts } from "./palette.tsx";
 import { Brand, Sidebar, type SidebarProps } from "./sidebar.tsx";
 import { SignIn } from "./sign-in.tsx";
@@ -37,6 +38,7 @@ function Frame() {
   const [isDrawerOpen, setDrawerOpen] = useState(false);
   useEffect(() => setDrawerOpen(false), [route.value]);
   useShortcuts();
+  useKeptFocus();
   return (
     <div class="frame">
       <a class="skip-link" href="#main">

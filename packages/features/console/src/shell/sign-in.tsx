@@ -35,7 +35,7 @@ export function SignIn() {
         </div>
         {warning !== null && (
           <Notice tone="warning" title="You are signed out of this tab">
-            <SafeText text={warning} /> To revoke it now, change your password.
+            <SafeText text={warning} />
           </Notice>
         )}
         <TextField

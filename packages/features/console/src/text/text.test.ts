@@ -4,6 +4,7 @@ import { fromBase64, fromBytes, toBase64, toBytes } from "@kvorum/key-formats/by
 import * as fc from "fast-check";
 import { compareKeys, percentDecode, percentEncode, prefixEnd } from "./bytes.ts";
 import { formatBytes, formatDuration } from "./format.ts";
+import { pathFlag } from "./shell.ts";
 import { visible } from "./visible.ts";
 
 /** Valid and truncated UTF-8, mixed with arbitrary bytes. */
@@ -48,6 +49,7 @@ test("keys sort by their bytes", async () => {
 
 test("invisible characters become escapes, and other text is unchanged", () => {
   assert.equal(visible("a\0\n\u202e\u200b\u00a0\udcff"), "a\\x00\\n\\u{202e}\\u{200b}\\u{a0}\\xff");
+  assert.equal(visible(" a b  "), "\\x20a b \\x20");
   assert.equal(visible("<b> שלום 𐂀 é"), "<b> שלום 𐂀 é");
 });
 
@@ -64,4 +66,11 @@ test("sizes and durations use the largest units", () => {
     "1 min 1 s",
     "1 h",
   ]);
+});
+
+test("a path's tilde is left to the shell, and the rest is quoted", () => {
+  assert.deepEqual(
+    ["~/restored", "~ann/it's", "~", "/a/~/b", "~$(id)/a"].map((path) => pathFlag("d", path)),
+    ["--d ~/restored", "--d ~ann/'it'\\''s'", "--d ~", "'--d=/a/~/b'", "'--d=~$(id)/a'"],
+  );
 });

@@ -5,6 +5,7 @@ export const HIDDEN_CHARACTER =
   /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]|(?! )\p{Zs}/u;
 
 const SPLITTER = RegExp(`(${HIDDEN_CHARACTER.source})`, "u");
+const LINE_SPLITTER = RegExp(`(${HIDDEN_CHARACTER.source}|^ | $)`, "u");
 const NAMES: { readonly [char: string]: string } = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
 
 /** Returns the escape sequence for a character, such as `\n`, `\x00` (a byte) or `\u{202e}`. */
@@ -20,9 +21,9 @@ export interface TextPart {
   readonly isEscape: boolean;
 }
 
-/** @param isMultiline - keeps line feeds and tabs. */
+/** @param isMultiline - keeps line feeds and tabs, and a space at the start or the end. */
 export function splitVisible(text: string, isMultiline = false): TextPart[] {
-  return text.split(SPLITTER).flatMap((part, index) => {
+  return text.split(isMultiline ? SPLITTER : LINE_SPLITTER).flatMap((part, index) => {
     if (part === "") return [];
     const isEscape = index % 2 === 1 && !(isMultiline && (part === "\n" || part === "\t"));
     return { text: isEscape ? escapeCharacter(part) : part, isEscape };
@@ -37,4 +38,10 @@ export function visible(text: string): string {
   return splitVisible(text)
     .map((part) => part.text)
     .join("");
+}
+
+/** Returns the hint for a field whose text has characters that are easy to overlook. */
+export function hiddenTextHint(text: string): string | null {
+  if (HIDDEN_CHARACTER.test(text)) return `Contains invisible characters: ${visible(text)}`;
+  return text.trim() === text ? null : `Starts or ends with a space: ${visible(text)}`;
 }

@@ -1,6 +1,6 @@
 /** The filter, order and page of a list. They are kept in the URL. */
 
-import { ChevronLeft, ChevronRight } from "lucide";
+import { ChevronLeft, ChevronRight, ChevronsLeft, ChevronsRight, type IconNode } from "lucide";
 import { route, setParams } from "../navigation/router.ts";
 import { formatNumber } from "../text/format.ts";
 import { Button } from "./button.tsx";
@@ -74,6 +74,24 @@ export function Pager({ label, view, count, hasNext = false }: PagerProps) {
   const offset = Math.min(view.offset, last ?? view.offset);
   const isLast = last === undefined ? !hasNext : offset === last;
   if (offset === 0 && isLast) return null;
+  const goTo = (target: number, { currentTarget }: Event) => {
+    view.setOffset(Math.max(0, Math.min(target, last ?? target)));
+    scrollToListStart(currentTarget as Element);
+  };
+  const button = (label: string, icon: IconNode, isDisabled: boolean, target: number) => (
+    <Button
+      icon={icon}
+      label={label}
+      aria-disabled={isDisabled}
+      onClick={(event) => isDisabled || goTo(target, event)}
+    />
+  );
+  const onKeyDown = (event: KeyboardEvent) => {
+    const input = event.currentTarget as HTMLInputElement;
+    if (event.key !== "Enter" || !/^\d+$/.test(input.value.trim())) return;
+    goTo((Number(input.value) - 1) * PAGE_ROWS, event);
+    input.value = "";
+  };
   const number = (start: number) => formatNumber(start / PAGE_ROWS + 1);
   return (
     <nav class="row pager" aria-label={`Pages of ${label}`}>
@@ -81,20 +99,27 @@ export function Pager({ label, view, count, hasNext = false }: PagerProps) {
         Page {number(offset)}
         {last !== undefined && ` of ${number(last)}`}
       </span>
-      <Button
-        icon={ChevronLeft}
-        label="Previous page"
-        aria-disabled={offset === 0}
-        onClick={() => offset > 0 && view.setOffset(offset - PAGE_ROWS)}
+      <input
+        class="input"
+        aria-label="Go to page"
+        placeholder="Go to"
+        inputMode="numeric"
+        enterkeyhint="go"
+        onKeyDown={onKeyDown}
       />
-      <Button
-        icon={ChevronRight}
-        label="Next page"
-        aria-disabled={isLast}
-        onClick={() => !isLast && view.setOffset(offset + PAGE_ROWS)}
-      />
+      <span class="row">
+        {button("First page", ChevronsLeft, offset === 0, 0)}
+        {button("Previous page", ChevronLeft, offset === 0, offset - PAGE_ROWS)}
+        {button("Next page", ChevronRight, isLast, offset + PAGE_ROWS)}
+        {last !== undefined && button("Last page", ChevronsRight, isLast, last)}
+      </span>
     </nav>
   );
+}
+
+/** @param control - an element below a list, which has just selected other rows. */
+export function scrollToListStart(control: Element): void {
+  control.closest(".card, .page")!.scrollIntoView({ block: "start" });
 }
 
 /** Returns the rows of the current page, or of the last page if the list has become shorter. */

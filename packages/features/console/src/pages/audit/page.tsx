@@ -1,7 +1,7 @@
 /** Searches the audit log of the member that serves the console. */
 
 import { RefreshCw, ScrollText } from "lucide";
-import { call, sleep } from "../../api/client.ts";
+import { call, rpc, sleep } from "../../api/client.ts";
 import { useResource } from "../../api/hooks.ts";
 import { me } from "../../api/session.ts";
 import { href, navigate, route, setParams } from "../../navigation/router.ts";
@@ -12,6 +12,7 @@ import { Card, PageHeader } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
+import { LEASE_ID } from "../leases/lease-input.ts";
 import { type AuditRecord, columnsFor } from "./records.tsx";
 import "./audit.css";
 
@@ -45,19 +46,38 @@ export function Page() {
   );
 }
 
+/** A record has only the ID of a member, in hexadecimal. */
+async function readMemberNames(signal: AbortSignal): Promise<ReadonlyMap<string, string>> {
+  type List = { members: { ID: string; name?: string }[] };
+  const { members } = await rpc<List>("cluster/member/list", {}, signal);
+  return new Map(members.map(({ ID, name = "" }) => [BigInt(ID).toString(16), name]));
+}
+
 function Search() {
-  const { user, prefix, verb, failed, key, revision, cursor, reads } = route.value.params;
-  const filter = { user, prefix, verb, failed, key, revision, reads };
+  const { user, prefix, lease, verb, failed, key, revision, cursor, reads } = route.value.params;
+  const filter = {
+    user,
+    prefix,
+    lease: lease?.trim() || undefined,
+    verb,
+    failed,
+    key,
+    revision,
+    reads,
+  };
+  const memberNames = useResource(readMemberNames, [], { refreshMs: REFRESH_MS }).data;
   // The console's own reads and watches would fill every page.
   const showsReads = reads === "true" || verb === "read" || verb === "watch";
   const result = useResource(
     async (signal) => {
-      if (user || prefix) await sleep(TYPING_DELAY_MS, signal);
+      if (filter.lease && !LEASE_ID.test(filter.lease))
+        throw new Error("A lease ID has up to 16 hexadecimal digits");
+      if (user || prefix || lease) await sleep(TYPING_DELAY_MS, signal);
       const query = { ...filter, reads: showsReads, cursor, limit: PAGE_RECORDS };
       const options = { query, signal, timeoutMs: SEARCH_TIMEOUT_MS };
       return await call<SearchResult>("GET", "audit", options);
     },
-    [user, prefix, verb, failed, key, revision, cursor, reads],
+    [user, prefix, lease, verb, failed, key, revision, cursor, reads],
     // Older records do not change.
     { refreshMs: cursor === undefined ? REFRESH_MS : null },
   );
@@ -79,6 +99,7 @@ function Search() {
       <div class="audit-filters">
         <TextField label="User" value={user ?? ""} onValue={set("user")} />
         <TextField label="Key prefix" isMono value={prefix ?? ""} onValue={set("prefix")} />
+        <TextField label="Lease ID" isMono value={lease ?? ""} onValue={set("lease")} />
         <SelectField label="Verb" value={verb ?? ""} options={VERBS} onValue={set("verb")} />
         <Checkbox
           label="Only failed requests"
@@ -121,7 +142,7 @@ function Search() {
               isStacked
               rows={records}
               rowKey={({ ts, seq }) => `${ts} ${seq}`}
-              columns={columnsFor({ key, prefix })}
+              columns={columnsFor({ key, prefix }, memberNames)}
               empty={
                 <EmptyState icon={ScrollText} title="No matching records">
                   {next === null

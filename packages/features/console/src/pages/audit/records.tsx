@@ -14,6 +14,7 @@ interface Keys {
   readonly range_end?: string;
   readonly range_end_base64?: string;
   readonly count?: number;
+  readonly lease?: string;
   readonly ops?: readonly Keys[];
   readonly failure_ops?: readonly Keys[];
 }
@@ -23,16 +24,18 @@ export interface AuditRecord extends Keys {
   readonly seq: number;
   readonly api: string;
   readonly method: string;
+  readonly verb?: string;
   readonly user?: string;
   readonly claimed_user?: string;
   readonly remote?: string;
   readonly target?: string;
   readonly params?: { readonly [name: string]: unknown };
-  readonly lease?: string;
   readonly code?: string;
   readonly denied?: boolean;
   readonly outcome?: string;
 }
+
+type Names = ReadonlyMap<string, string>;
 
 const SHOWN_OPERATIONS = 3;
 
@@ -73,17 +76,20 @@ const flatten = (ops: readonly Keys[] = []): Keys[] =>
   ops.flatMap((one) => (one.ops ? flatten(one.ops) : one));
 
 /** The operations that match the search come first, so that they are never omitted. */
-function subjectText(record: AuditRecord, sought: Sought): string {
+function subjectText(record: AuditRecord, sought: Sought, memberNames?: Names): string {
+  const memberName = record.verb === "admin" && memberNames?.get(record.target ?? "");
   const ops = [...flatten(record.ops), ...flatten(record.failure_ops)].toSorted(
     (a, b) => Number(isSought(b, sought)) - Number(isSought(a, sought)),
   );
   const parts = [
-    record.target,
+    memberName ? `${memberName} (${record.target})` : record.target,
     ...Object.entries(record.params ?? {}).map(
       ([name, value]) => `${name.replaceAll("_", " ")} ${String(value)}`,
     ),
     keysText(record),
-    ...ops.slice(0, SHOWN_OPERATIONS).map((one) => `${one.op} ${keysText(one)}`),
+    ...ops
+      .slice(0, SHOWN_OPERATIONS)
+      .map((one) => `${one.op} ${keysText(one)}${one.lease ? ` with lease ${one.lease}` : ""}`),
     ops.length > SHOWN_OPERATIONS && `${ops.length - SHOWN_OPERATIONS} more`,
     record.lease && `lease ${record.lease}`,
     record.method === "Gap" &&
@@ -98,7 +104,7 @@ function Sender({ record }: { record: AuditRecord }) {
   const { user, claimed_user: claimed, api, remote } = record;
   return (
     <>
-      {user === undefined ? (
+      {user === undefined || claimed !== undefined ? (
         <span class="muted">
           {api !== "audit" && (
             <SafeText
@@ -109,6 +115,11 @@ function Sender({ record }: { record: AuditRecord }) {
         </span>
       ) : (
         <SafeText text={user} maxLength={60} />
+      )}
+      {user !== undefined && claimed !== undefined && (
+        <div class="muted small">
+          <SafeText text={`connected as ${user}`} maxLength={80} />
+        </div>
       )}
       <div class="audit-sender muted small">{[api, remote].filter(Boolean).join(" from ")}</div>
     </>
@@ -122,7 +133,7 @@ function Result({ record: { code, denied, outcome } }: { record: AuditRecord }) 
   return <Badge tone={code === "OK" ? "success" : "warning"}>{text}</Badge>;
 }
 
-export const columnsFor = (sought: Sought): readonly Column<AuditRecord>[] => [
+export const columnsFor = (sought: Sought, memberNames?: Names): readonly Column<AuditRecord>[] => [
   {
     header: "Time (UTC)",
     cell: ({ ts }) => (
@@ -143,8 +154,8 @@ export const columnsFor = (sought: Sought): readonly Column<AuditRecord>[] => [
   {
     header: "Subject",
     cell: (record) => (
-      <span class="mono">
-        <SafeText text={subjectText(record, sought)} maxLength={300} />
+      <span class="audit-subject mono">
+        <SafeText text={subjectText(record, sought, memberNames)} maxLength={300} />
       </span>
     ),
   },

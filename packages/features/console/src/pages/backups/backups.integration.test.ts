@@ -67,7 +67,7 @@ describe("the Backups page", { skip: skipWithout("chromium", "weed", "age-keygen
     await click("Copy command");
     await page.getByText("Copied the command").waitFor();
     const command = await page.evaluate(() => navigator.clipboard.readText());
-    assert.equal(command, await page.locator("dialog pre").textContent());
+    assert.equal(command, await page.locator("dialog pre").first().textContent());
     // Without this flag, the command would contact AWS.
     assert.ok(command.includes(`--backup-s3-endpoint=${server.settings.endpoint} `));
 

@@ -3,7 +3,7 @@
 import { Copy } from "lucide";
 import { useState } from "preact/hooks";
 import { formatNumber } from "../../text/format.ts";
-import { shellWord } from "../../text/shell.ts";
+import { pathFlag, shellWord } from "../../text/shell.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog, defineDialog } from "../../ui/dialogs/index.ts";
 import { TextField } from "../../ui/fields.tsx";
@@ -17,7 +17,13 @@ export interface RestorePoint {
   readonly point: Point;
 }
 
-const DEFAULT_DATA_DIR = "restored.etcd";
+const DEFAULT_DATA_DIR = "~/restored.etcd";
+/** These ports leave the default ones to a member that runs on the same host. */
+const START_FLAGS = [
+  "--listen-client-urls=http://127.0.0.1:32379",
+  "--advertise-client-urls=http://127.0.0.1:32379",
+  "--listen-peer-urls=http://127.0.0.1:32380",
+];
 
 export const restoreCommand = defineDialog({
   id: "restore-command",
@@ -28,21 +34,28 @@ function CommandDialog({ listing: { destination, restore }, chain, point }: Rest
   const [dataDir, setDataDir] = useState(DEFAULT_DATA_DIR);
   const [identityFile, setIdentityFile] = useState(restore.identityFile);
   const isEncrypted = restore.encrypted || chain.fulls.some(({ encrypted }) => encrypted);
+  const dataDirFlag = pathFlag("data-dir", dataDir || DEFAULT_DATA_DIR);
   const flags = [
-    `--from=${destination}`,
-    ...restore.flags,
-    ...(isEncrypted ? [`--backup-age-identity-file=${identityFile || "IDENTITY_FILE"}`] : []),
-    `--chain=${chain.name}`,
+    ...[`--from=${destination}`, ...restore.flags].map(shellWord),
+    ...(isEncrypted ? [pathFlag("backup-age-identity-file", identityFile || "IDENTITY_FILE")] : []),
+    shellWord(`--chain=${chain.name}`),
     `--index=${point.index}`,
-    `--data-dir=${dataDir || DEFAULT_DATA_DIR}`,
+    dataDirFlag,
   ];
-  const command = ["kvorum backup restore", ...flags.map(shellWord)].join(" \\\n  ");
+  const command = ["kvorum backup restore", ...flags].join(" \\\n  ");
+  const startCommand = [`etcd ${dataDirFlag}`, ...START_FLAGS].join(" \\\n  ");
   const lacksCredentials =
-    destination.startsWith("s3:") && !flags.some((flag) => flag.startsWith("--backup-s3-cred"));
+    destination.startsWith("s3:") &&
+    !restore.flags.some((flag) => flag.startsWith("--backup-s3-cred"));
   const footer = (
-    <Button variant="primary" icon={Copy} onClick={() => copyText(command, "command")}>
-      Copy command
-    </Button>
+    <>
+      <Button icon={Copy} onClick={() => copyText(startCommand, "start command")}>
+        Copy start command
+      </Button>
+      <Button variant="primary" icon={Copy} onClick={() => copyText(command, "command")}>
+        Copy command
+      </Button>
+    </>
   );
   return (
     <Dialog title={`Restore revision ${formatNumber(point.revision)}`} isWide footer={footer}>
@@ -75,6 +88,10 @@ function CommandDialog({ listing: { destination, restore }, chain, point }: Rest
           </>
         )}
       </p>
+      <p>Then start the restored member, which serves its console on port 32379:</p>
+      <pre>
+        <SafeText text={startCommand} isMultiline maxLength={100_000} />
+      </pre>
     </Dialog>
   );
 }

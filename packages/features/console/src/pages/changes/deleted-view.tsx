@@ -9,6 +9,7 @@ import { href } from "../../navigation/router.ts";
 import { formatNumber } from "../../text/format.ts";
 import { Button } from "../../ui/button.tsx";
 import { PageHeader } from "../../ui/layout.tsx";
+import { scrollToListStart } from "../../ui/list-view.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded } from "../../ui/states.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
@@ -42,7 +43,9 @@ async function listWithoutMoves(prefix: string, start: number | undefined, signa
       if (operation === undefined) deletions.push(deletion);
       else moved = moved.union(new Set(operation.transactions));
     }
-    const isFull = deletions.length >= PAGE_DELETIONS || !page.deletions.some(({ revision }) => moved.has(revision));
+    const isFull =
+      deletions.length >= PAGE_DELETIONS ||
+      !page.deletions.some(({ revision }) => moved.has(revision));
     if (isFull || page.before === null) return { ...page, deletions };
     before = page.before;
   }
@@ -56,6 +59,10 @@ export function DeletedView({ prefix }: { prefix: string }) {
     [pages, writtenRevision.value],
     { refreshMs: REFRESH_MS },
   );
+  const show = (next: readonly number[]) => (event: Event) => {
+    scrollToListStart(event.currentTarget as Element);
+    setPages(next);
+  };
   return (
     <>
       <PageHeader
@@ -82,12 +89,8 @@ export function DeletedView({ prefix }: { prefix: string }) {
               empty={<EmptyState icon={ArchiveRestore} title="No deleted keys to restore" />}
             />
             <div class="row">
-              {pages.length > 0 && (
-                <Button onClick={() => setPages(pages.slice(0, -1))}>Newer</Button>
-              )}
-              {before !== null && (
-                <Button onClick={() => setPages([...pages, before])}>Older</Button>
-              )}
+              {pages.length > 0 && <Button onClick={show(pages.slice(0, -1))}>Newer</Button>}
+              {before !== null && <Button onClick={show([...pages, before])}>Older</Button>}
               {before === null && compactedAt > 0 && (
                 <p class="muted small">History before revision {compactedAt} has been compacted.</p>
               )}

@@ -37,7 +37,7 @@ const numbered = (prefix: string, count: number) =>
 describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
   // This limit is below the number of operations in one rename batch, so the console must split the
   // batch.
-  const fixture = ConsoleCluster.forSuite(["--max-txn-ops=100"]);
+  const fixture = ConsoleCluster.forSuite(["--max-txn-ops=100"], 1);
   const stored = async (prefix: string) => {
     const response = await fixture.fetch("GET", `range${queryString({ prefix, limit: 1000 })}`);
     const { entries } = parseJson<RangePage>(await response.text());

@@ -89,14 +89,30 @@ export function explainRejectedRemoval(members: readonly Member[], id: string): 
   const needed = `The remaining voters need a quorum of ${quorumOf(remaining.length)}`;
   if (failureTolerance(remaining) >= 0)
     return `${needed}, and a voter counts only after it has been connected for 5 seconds. Try again shortly.`;
-  const faults = remaining
+  return `${needed}, but ${faultsOf(remaining)}. Repair or remove the unhealthy voters first.`;
+}
+
+/** Explains why the strict reconfiguration check has rejected a new member. */
+export function explainRejectedAddition(members: readonly Member[]): string {
+  const faults = faultsOf(members.filter(({ isLearner }) => !isLearner));
+  if (faults === "")
+    return "A voter counts only after it has been connected for 5 seconds. Try again shortly.";
+  return `All voters must be running, but ${faults}. Repair or remove the unhealthy voters first.`;
+}
+
+function faultsOf(members: readonly Member[]): string {
+  return members
     .filter((member) => !isHealthy(member))
     .map((member) => {
       if (member.name === "") return `${member.id} has not started`;
       return `${member.name} ${member.reachable ? "has a stalled disk" : "is unreachable"}`;
-    });
-  return `${needed}, but ${faults.join(" and ")}. Repair or remove the unhealthy voters first.`;
+    })
+    .join(" and ");
 }
+
+/** Omits the members that have never started, which have no data. */
+export const unreachableNames = ({ members }: Cluster): string =>
+  members.flatMap(({ name, reachable }) => (reachable || name === "" ? [] : name)).join(", ");
 
 export function healthOf({
   leader,

@@ -1,4 +1,4 @@
-import { ArrowBigUp, Crown, Link, Shrink, Trash2 } from "lucide";
+import { ArrowBigUp, Crown, Link, Play, Shrink, Trash2 } from "lucide";
 import { canAdminister } from "../../api/session.ts";
 import { compareKeys } from "../../text/bytes.ts";
 import { formatBytes, formatNumber } from "../../text/format.ts";
@@ -20,7 +20,7 @@ import {
 } from "./cluster.ts";
 import type { ClusterView } from "./cluster-dialog.ts";
 import { defragment } from "./maintenance.tsx";
-import { changePeerUrls, makeLeader, promote, remove } from "./membership.tsx";
+import { addMember, changePeerUrls, makeLeader, promote, remove } from "./membership.tsx";
 
 /** A lag below this value is noise, because the members are not queried at the same instant. */
 const NOTABLE_LAG = 1000;
@@ -163,6 +163,11 @@ function Actions({ view, member }: { view: ClusterView; member: Member }) {
     <Menu
       label={`Actions for ${visible(nameOf(member))}`}
       items={[
+        member.name === "" && {
+          title: "Show start flags",
+          icon: Play,
+          run: () => addMember(view, member),
+        },
         canLead && { title: "Make leader", icon: Crown, run: () => makeLeader(view, member) },
         isLearner && { title: "Promote", icon: ArrowBigUp, run: () => promote(view, member) },
         reachable && { title: "Defragment", icon: Shrink, run: () => defragment(view, member) },

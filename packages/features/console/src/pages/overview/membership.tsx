@@ -22,6 +22,7 @@ import { toast } from "../../ui/toast.tsx";
 import { copyText } from "../../ui/transfer.ts";
 import {
   decimalId,
+  explainRejectedAddition,
   explainRejectedRemoval,
   failureTolerance,
   isHealthy,
@@ -78,11 +79,12 @@ function QuorumAfter({ members }: { members: readonly Member[] }) {
   );
 }
 
+/** With a member that has not started, it shows that member's flags again. */
 export const addMember = defineClusterDialog({
   id: "add-member",
   title: "Add a member",
   basis: membershipOf,
-  render: (view) => <AddDialog {...view} />,
+  render: (view, unstarted?: Member) => <AddDialog {...view} initial={unstarted} />,
 });
 
 /** @param members - all members, including the new one under its name. */
@@ -97,13 +99,13 @@ function startFlags(name: string, members: readonly Pick<Member, "name" | "peerU
   ].join(" \\\n");
 }
 
-function AddDialog({ cluster, reload }: ClusterView) {
+function AddDialog({ cluster, reload, initial }: ClusterView & { initial: Member | undefined }) {
   const [name, setName] = useState("");
-  const [urls, setUrls] = useState("");
+  const [urls, setUrls] = useState(initial?.peerUrls.join(", ") ?? "");
   const [isLearner, setLearner] = useState(true);
   const peerURLs = splitUrls(urls);
-  const nameError = /[,=]/.test(name)
-    ? "A name cannot contain a comma or an equals sign."
+  const nameError = /[,=]|^\s|\s$/.test(name)
+    ? "A name cannot contain a comma or an equals sign, or start or end with a space."
     : name !== "" && cluster.members.some((member) => member.name === name)
       ? "Another member has this name."
       : null;
@@ -119,7 +121,15 @@ function AddDialog({ cluster, reload }: ClusterView) {
     startMember.open({ flags: startFlags(name, named), isLearner: existing!.isLearner });
   };
   const add = async ({ signal }: Attempt) => {
-    const added = await rpc<AddedMember>("cluster/member/add", { peerURLs, isLearner }, signal);
+    const added = await rpc<AddedMember>(
+      "cluster/member/add",
+      { peerURLs, isLearner },
+      signal,
+    ).catch(async (cause) => {
+      if (!isProblem(cause, "Unhealthy", "NotEnoughStarted")) throw cause;
+      const reason = explainRejectedAddition((await readCluster(signal)).members);
+      throw new Error(`${name} was not added. ${reason}`, { cause });
+    });
     const named = added.members.map((one) => ({
       name: one.ID === added.member.ID ? name : (one.name ?? BigInt(one.ID).toString(16)),
       peerUrls: one.peerURLs,
@@ -131,9 +141,10 @@ function AddDialog({ cluster, reload }: ClusterView) {
   const unstarted = { ...cluster.members[0]!, isLearner, reachable: false };
   return (
     <FormDialog
-      title="Add a member"
+      title={initial && existing ? "Show the start flags" : "Add a member"}
       submitLabel={existing ? "Show its flags" : "Add member"}
       canSubmit={canSubmit}
+      isRead={existing !== undefined}
       action={existing ? showFlags : add}
     >
       <TextField label="Name" value={name} onValue={setName} error={nameError} autofocus />
@@ -148,7 +159,10 @@ function AddDialog({ cluster, reload }: ClusterView) {
       />
       {!existing && <Checkbox label="Add as a learner" value={isLearner} onValue={setLearner} />}
       {existing ? (
-        <Notice>A member with these URLs has been added, and has not started yet.</Notice>
+        <Notice>
+          A member with these URLs has been added, and has not started yet. The cluster learns its
+          name only when it starts, so enter it here.
+        </Notice>
       ) : isLearner ? (
         <p class="muted">
           A learner copies the data but has no vote, so a wrong URL cannot cost the quorum.

@@ -2,6 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { canAdminister } from "../../api/session.ts";
+import { shellWord } from "../../text/shell.ts";
 import { Button } from "../../ui/button.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { Notice } from "../../ui/states.tsx";
@@ -36,7 +37,7 @@ export function Warnings(view: ClusterView) {
           Without a quorum, no member can be added or removed. Start the missing voters or repair
           the network. If they are lost permanently, this command prints a recovery plan:
           <div class="mono">
-            <SafeText text={`kvorum recover --endpoints ${survivors.join(",")}`} />
+            <SafeText text={`kvorum recover --endpoints ${shellWord(survivors.join(","))}`} />
           </div>
         </Notice>
       )}

@@ -29,7 +29,9 @@ export function NodeList() {
   const action = (node: NodeReport) => <NodeAction node={node} onDone={nodes.reload} />;
   const table = (all: readonly NodeReport[]) => {
     const rows = all
-      .filter((node) => view.matches([node.name, node.address, shownState(node)]))
+      .filter((node) =>
+        view.matches([node.name, node.address, shownState(node), ...reasonsOf(node)]),
+      )
       .toSorted((a, b) => severity(a) - severity(b));
     const empty = (
       <EmptyState

@@ -5,8 +5,10 @@ import { nodeDrainKey } from "@kvorum/catalog/keys";
 import { CirclePause, CirclePlay, Trash2 } from "lucide";
 import { useState } from "preact/hooks";
 import { call, get } from "../../api/client.ts";
+import { withTitle } from "../../api/problem.ts";
 import { canWrite } from "../../api/session.ts";
 import type { Attempt } from "../../api/timeout.ts";
+import { formatCount } from "../../text/format.ts";
 import { visible } from "../../text/visible.ts";
 import { Button } from "../../ui/button.tsx";
 import { defineDialog, FormDialog } from "../../ui/dialogs/index.ts";
@@ -14,7 +16,7 @@ import { TextField } from "../../ui/fields.tsx";
 import { Menu } from "../../ui/menu.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { Notice } from "../../ui/states.tsx";
-import { toast, toastError } from "../../ui/toast.tsx";
+import { runWithToast, toast } from "../../ui/toast.tsx";
 import { instancePath, segment, servicePath } from "./catalog.ts";
 
 /** An instance or a node. */
@@ -25,7 +27,7 @@ interface Target {
   /** Completes the sentence "Clients stop finding ...". */
   readonly effect: string;
   /** Resolves with null if the target no longer exists. */
-  read(signal: AbortSignal): Promise<Impact | null>;
+  read(signal?: AbortSignal): Promise<Impact | null>;
   onDone(): void;
 }
 
@@ -33,13 +35,15 @@ interface Impact {
   readonly isDrained: boolean;
   /** The services that have no listed instance without the target. */
   readonly emptied: readonly string[];
+  /** Completes the sentence "Resumed it, but ...". Empty if all of its instances are listed. */
+  readonly unlisted: string;
 }
 
 /** `drain` is also set if the node is drained, and a node can be resumed only on the Nodes tab. */
 const hasOwnDrain = ({ reasons }: InstanceReport): boolean =>
   /^drained(:|$)/.test(reasons[0] ?? "");
 
-async function readInstance({ service, id }: InstanceReport, signal: AbortSignal) {
+async function readInstance({ service, id }: InstanceReport, signal?: AbortSignal) {
   const { instances } = await get<{ instances: InstanceReport[] }>(
     servicePath(service),
     {},
@@ -48,12 +52,13 @@ async function readInstance({ service, id }: InstanceReport, signal: AbortSignal
   const instance = instances.find((one) => one.id === id);
   if (instance === undefined) return null;
   const isLast = instances.every((one) => one.listed === (one === instance));
-  return { isDrained: hasOwnDrain(instance), emptied: isLast ? [service] : [] };
+  const unlisted = instance.listed ? "" : `it is still not listed: ${instance.reasons.join("; ")}`;
+  return { isDrained: hasOwnDrain(instance), emptied: isLast ? [service] : [], unlisted };
 }
 
 type Labels = Record<`__meta_kvorum_${"service" | "node" | "health" | "drained"}`, string>;
 
-async function readNode(name: string, signal: AbortSignal) {
+async function readNode(name: string, signal?: AbortSignal) {
   // Only the route for Prometheus returns the instances of all services in one response.
   const [{ nodes }, targets] = await Promise.all([
     get<{ nodes: NodeReport[] }>("nodes", {}, signal),
@@ -61,15 +66,23 @@ async function readNode(name: string, signal: AbortSignal) {
   ]);
   const node = nodes.find((one) => one.name === name);
   if (node === undefined) return null;
-  const listed = targets
-    .map(({ labels }) => labels)
-    .filter(
-      (one) => one.__meta_kvorum_health !== "critical" && one.__meta_kvorum_drained !== "true",
-    );
+  const { listed = [], others = [] } = Object.groupBy(
+    targets.map(({ labels }) => labels),
+    (one) =>
+      one.__meta_kvorum_health !== "critical" && one.__meta_kvorum_drained !== "true"
+        ? "listed"
+        : "others",
+  );
+  const left = others.filter((one) => one.__meta_kvorum_node === name);
+  const services = [...new Set(left.map((one) => one.__meta_kvorum_service))].join(", ");
+  const unlisted =
+    left.length === 0
+      ? ""
+      : `${formatCount(left.length, "instance")} on it ${left.length === 1 ? "is" : "are"} still not listed (${services})`;
   const emptied = [...Map.groupBy(listed, (one) => one.__meta_kvorum_service)]
     .filter(([, instances]) => instances.every((one) => one.__meta_kvorum_node === name))
     .map(([service]) => service);
-  return { isDrained: node.drain !== null, emptied };
+  return { isDrained: node.drain !== null, emptied, unlisted };
 }
 
 function Emptied({ emptied }: Impact) {
@@ -81,9 +94,12 @@ function Emptied({ emptied }: Impact) {
   );
 }
 
+const basis = (impact: Impact | null) => impact && [impact.isDrained, impact.emptied];
+
 const drain = defineDialog({
   id: "drain",
   title: "Drain",
+  basis,
   read: (target: Target, signal) => target.read(signal),
   render(target, impact) {
     if (impact === null) return `${target.name} is no longer registered.`;
@@ -117,6 +133,7 @@ function DrainDialog({ target, impact }: { target: Target; impact: Impact }) {
 const deregister = defineDialog({
   id: "deregister",
   title: "Deregister",
+  basis,
   read: (target: Target, signal) => target.read(signal),
   render({ path, name, onDone }, impact) {
     if (impact === null) return `${name} is no longer registered.`;
@@ -141,11 +158,16 @@ const deregister = defineDialog({
   },
 });
 
-function resume({ path, name, onDone }: Target): void {
-  call("DELETE", `${path}/drain`).then(() => {
-    toast(`Resumed ${name}`);
+function resume({ path, name, read, onDone }: Target): void {
+  runWithToast(`Resuming ${name}…`, async () => {
+    await call("DELETE", `${path}/drain`);
     onDone();
-  }, toastError);
+    const impact = await read().catch((cause) => {
+      throw withTitle(`Resumed ${name}, but its state cannot be read`, cause);
+    });
+    if (!impact?.unlisted) toast(`Resumed ${name}`);
+    else toast(`Resumed ${name}, but ${impact.unlisted}`, { tone: "warning" });
+  });
 }
 
 export function InstanceActions({

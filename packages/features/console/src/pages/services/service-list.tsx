@@ -1,20 +1,36 @@
 import type { ServiceReport } from "@kvorum/catalog";
 import { Network } from "lucide";
+import { get, sleep } from "../../api/client.ts";
+import { useResource } from "../../api/hooks.ts";
 import { href } from "../../navigation/router.ts";
 import { formatNumber } from "../../text/format.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { listView } from "../../ui/list-view.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
-import { EmptyState } from "../../ui/states.tsx";
+import { EmptyState, Loaded } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
+import type { ServiceList as Services } from "./catalog.ts";
 import { Reasons, Tags, TONES } from "./parts.tsx";
 
+const TYPING_DELAY_MS = 150;
 const STATES = ["passing", "warning", "critical", "drained"] as const;
 
 /** Services without a listed instance come first. */
 function severityOf({ listed, critical, warning }: ServiceReport): number {
   return [listed === 0, critical > 0, warning > 0, true].indexOf(true);
+}
+
+/** Returns the names of the services that have a matching instance. */
+async function searchInstances(
+  search: string,
+  datacenter: string | undefined,
+  signal: AbortSignal,
+) {
+  if (search === "") return new Set<string>();
+  await sleep(TYPING_DELAY_MS, signal);
+  const { services } = await get<Services>("services", { search, datacenter, stale: true }, signal);
+  return new Set(services.map(({ name }) => name));
 }
 
 export function ServiceList(props: {
@@ -23,14 +39,25 @@ export function ServiceList(props: {
 }) {
   const { services, datacenter } = props;
   const view = listView();
+  const { needle } = view;
+  const found = useResource(
+    (signal) => searchInstances(needle, datacenter, signal),
+    [needle, datacenter],
+  );
+  const matches = (one: ServiceReport) =>
+    view.matches([one.name, ...one.tags, ...STATES.filter((state) => one[state] > 0)]);
   const rows = services
-    .filter((one) =>
-      view.matches([one.name, ...one.tags, ...STATES.filter((state) => one[state] > 0)]),
-    )
+    .filter((one) => matches(one) || found.data?.has(one.name))
     .toSorted((a, b) => severityOf(a) - severityOf(b));
   const name = (service: ServiceReport) => (
     <>
-      <a href={href("services", { service: service.name, datacenter })}>
+      <a
+        href={href("services", {
+          service: service.name,
+          datacenter,
+          filter: matches(service) ? undefined : needle,
+        })}
+      >
         <SafeText text={service.name} />
       </a>
       {service.reason !== "" && <Reasons reasons={[service.reason]} />}
@@ -52,7 +79,9 @@ export function ServiceList(props: {
   );
   const empty =
     services.length > 0 ? (
-      <EmptyState icon={Network} title="No service matches the filter" />
+      <Loaded resource={found}>
+        {() => <EmptyState icon={Network} title="No service matches the filter" />}
+      </Loaded>
     ) : (
       <EmptyState icon={Network} title="No services yet">
         Register one with <code>kvorum service register web 10.0.0.7:80</code>.

@@ -28,7 +28,9 @@ export function ServiceView({ service }: { service: string }) {
   const instances = resource.data?.instances ?? [];
   const listed = instances.filter((one) => one.listed).length;
   const rows = instances
-    .filter((one) => view.matches([one.id, one.address, one.node, shownState(one), ...one.tags]))
+    .filter((one) =>
+      view.matches([one.id, one.address, one.node, shownState(one), ...one.tags, ...one.reasons]),
+    )
     .toSorted((a, b) => severity(a) - severity(b));
   const title = (
     <>

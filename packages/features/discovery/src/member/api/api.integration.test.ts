@@ -52,6 +52,9 @@ test("instances are registered, checked, drained and deregistered over HTTP", as
   assert.deepEqual((await api.send("GET /services")).json.services, [
     { name: "web", ...counts, tags: ["v2"], reason: "check ttl is warning: slow" },
   ]);
+  const found = async (text: string) =>
+    (await api.send(`GET /services?search=${text}`)).json.services.length;
+  assert.deepEqual([await found("UPGRADE"), await found("0.8:80"), await found("zz")], [1, 1, 0]);
   assert.equal(await status("DELETE /services/web/b/drain"), 200);
 
   assert.equal(await status("PUT /nodes/n1/drain?reason=reboot"), 200);

@@ -53,13 +53,23 @@ function withField(fields: object, name: string, json: string): string {
   return `${JSON.stringify(fields).slice(0, -1)},"${name}":${json}}`;
 }
 
+function contains(instance: Instance, needle: string): boolean {
+  const { id, address, node, reasons } = instance;
+  return [id, address, node, ...reasons].some((one) => one.toLowerCase().includes(needle));
+}
+
 export function readRoutes(follower: ViewFollower): Route[] {
   const listServices = route({
     id: "listServices",
     method: "GET",
     path: "/services",
     summary: "List the services, with the number of instances in each state",
-    query: common,
+    query: {
+      ...common,
+      search: text(
+        "Only the services with an instance whose ID, address, node or reasons contain this text, ignoring case.",
+      ),
+    },
     responses: {
       200: jsonResponse(
         "The services that the caller may read, and problems of the catalog as a whole",
@@ -81,9 +91,11 @@ export function readRoutes(follower: ViewFollower): Route[] {
     async handle(request) {
       const catalog = await VisibleCatalog.open(follower, request.calls, request.query);
       const datacenter = catalog.datacenter(request.query.datacenter);
+      const needle = (request.query.search ?? "").toLowerCase();
       const services = await jsonArray(request, datacenter.services.names(), (name) => {
         const instances = catalog.instances(datacenter, name);
-        return instances.length === 0 ? null : serviceReport(name, instances);
+        const isFound = instances.some((one) => needle === "" || contains(one, needle));
+        return isFound ? serviceReport(name, instances) : null;
       });
       const datacenters = catalog.datacenters().map(({ name, isLocal, isAvailable }) => ({
         name,

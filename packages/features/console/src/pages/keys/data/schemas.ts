@@ -4,7 +4,6 @@ import { toBase64 } from "@kvorum/key-formats/bytes";
 import { splitHeader } from "@kvorum/key-formats/consul";
 import { call } from "../../../api/client.ts";
 import { formatCount } from "../../../text/format.ts";
-import type { Write } from "../operations/cluster.ts";
 
 /** Leaves space for the base64 encoding in a request. */
 const BATCH_LENGTH = 256 << 10;
@@ -12,6 +11,13 @@ const BATCH_LENGTH = 256 << 10;
 interface Entry {
   readonly key: string;
   readonly value: string;
+}
+
+interface Write {
+  readonly key: string;
+  /** Null for a deletion. */
+  readonly value: string | null;
+  readonly lease: string | null;
 }
 
 function check(entries: readonly Entry[], signal?: AbortSignal) {
@@ -33,13 +39,14 @@ function check(entries: readonly Entry[], signal?: AbortSignal) {
  */
 export async function requireValid(
   writes: readonly Write[],
-  signal: AbortSignal,
-  progress: () => void,
+  signal?: AbortSignal,
+  progress?: () => void,
 ): Promise<void> {
   // A member accepts an empty key with a lease, such as that of a lock, under any schema.
   const entries = writes.filter(
     (write): write is Write & Entry =>
-      write.value !== null && (write.lease === null || splitHeader(write.key, write.value).value !== ""),
+      write.value !== null &&
+      (write.lease === null || splitHeader(write.key, write.value).value !== ""),
   );
   if (entries.length === 0 || !(await check([], signal)).hasSchemas) return;
   const batches: Entry[][] = [];
@@ -54,7 +61,8 @@ export async function requireValid(
     length += entryLength;
   }
   const violations: string[] = [];
-  for (const batch of batches) violations.push(...(await check(batch, signal).finally(progress)).violations);
+  for (const batch of batches)
+    violations.push(...(await check(batch, signal).finally(progress)).violations);
   if (violations.length === 0) return;
   const more = violations.length - 1;
   throw new Error(

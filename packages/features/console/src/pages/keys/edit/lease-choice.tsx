@@ -6,7 +6,7 @@ import { orNull } from "../../../api/problem.ts";
 import { formatDuration } from "../../../text/format.ts";
 import { useDialogState } from "../../../ui/dialogs/index.ts";
 import { SelectField, TextField } from "../../../ui/fields.tsx";
-import { isTtl, LEASE_ID, TTL_HINT } from "../../leases/lease-input.ts";
+import { isTtl, LEASE_ID, TTL_HINT, ttlOf } from "../../leases/lease-input.ts";
 
 const KINDS = [
   { value: "none", title: "None" },
@@ -62,7 +62,7 @@ export function useLeaseChoice(initial: Kind) {
   );
   return {
     fields,
-    query: { none: {}, new: { ttl }, existing: { lease: id } }[kind],
+    query: { none: {}, new: { ttl: ttlOf(ttl) }, existing: { lease: id } }[kind],
     isValid: { none: true, new: isTtl(ttl), existing: left !== null && id !== "" }[kind],
   };
 }

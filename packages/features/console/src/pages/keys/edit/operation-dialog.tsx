@@ -50,7 +50,10 @@ function isFromImport(intent: Intent | undefined): boolean {
 
 /** Reports what an operation has done, and offers to undo it. */
 export function toastResult(operation: Operation): void {
-  const action = { label: reversalOf(operation.intent), run: () => undoOperation(latest(journal, operation)) };
+  const action = {
+    label: reversalOf(operation.intent),
+    run: () => undoOperation(latest(journal, operation)),
+  };
   if (operation.remaining > 0)
     toast(`${resultOf(operation)}. To continue, open Changes, Operations.`, { tone: "warning" });
   else toast(resultOf(operation), { action, ...(operation.skipped > 0 && { tone: "warning" }) });
@@ -127,7 +130,9 @@ export function OperationDialog(props: OperationDialogProps) {
       footer={
         isInterrupted &&
         recorded.keys > 0 &&
-        recorded.intent.kind !== "undo" && <Button onClick={undo}>{reversalOf(recorded.intent)}</Button>
+        recorded.intent.kind !== "undo" && (
+          <Button onClick={undo}>{reversalOf(recorded.intent)}</Button>
+        )
       }
     >
       <fieldset

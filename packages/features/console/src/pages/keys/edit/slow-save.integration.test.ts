@@ -4,7 +4,7 @@ import { skipWithoutBrowser } from "../../../testing/browser.ts";
 import { ConsoleCluster } from "../../../testing/console-cluster.ts";
 
 describe("the value editor", { skip: skipWithoutBrowser }, () => {
-  const fixture = ConsoleCluster.forSuite();
+  const fixture = ConsoleCluster.forSuite([], 1);
 
   test("keeps the text that is typed during a save, and saves it without a conflict", async (t) => {
     await fixture.put({ note: "one" });

@@ -6,7 +6,15 @@ import { formatCount } from "../../../text/format.ts";
 import { inBatches } from "../data/batches.ts";
 import type { Cluster, StoredKey } from "./cluster.ts";
 import { type Applied, confirm, digestOf, witnessOf } from "./history.ts";
-import { find, type Journal, latest, newId, type Operation, type Unconfirmed, update } from "./journal.ts";
+import {
+  find,
+  type Journal,
+  latest,
+  newId,
+  type Operation,
+  type Unconfirmed,
+  update,
+} from "./journal.ts";
 import { conflictKeyOf, countsOf, type Plan, type PlanOptions, planOperation } from "./plan.ts";
 import type { PlannedChange, Step } from "./steps.ts";
 
@@ -67,7 +75,9 @@ export async function applyPlan(
       beforeWrite(done());
       const writes = batch.flat();
       const { key, modRevision, value, before } = writes[0]!;
-      const digest = digestOf(writes.map((one) => [one.key, one.modRevision, one.value, one.lease]));
+      const digest = digestOf(
+        writes.map((one) => [one.key, one.modRevision, one.value, one.lease]),
+      );
       const transaction = { key, modRevision, digest, keys: batch.length };
       const witness =
         value === null ? witnessOf(key, before!.value, modRevision) : witnessOf(key, value);
@@ -89,7 +99,9 @@ export async function applyPlan(
 function nothingChanged([key, ...others]: readonly string[]): Error {
   const more = others.length > 0 ? ` and ${formatCount(others.length, "other key")}` : "";
   const keys = key === undefined ? "these keys" : key + more;
-  return new Error(`Nothing was changed, because another client has changed ${keys} since the preview.`);
+  return new Error(
+    `Nothing was changed, because another client has changed ${keys} since the preview.`,
+  );
 }
 
 /**

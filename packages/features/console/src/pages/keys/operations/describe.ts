@@ -28,7 +28,8 @@ export function titleOf(intent: Intent): string {
 export const isRedo = (intent: Intent): boolean => titleOf(intent).startsWith("Redo");
 
 /** Names the action that reverses an operation. */
-export const reversalOf = (intent: Intent) => (titleOf(intent).startsWith("Undo") ? "Redo" : "Undo");
+export const reversalOf = (intent: Intent) =>
+  titleOf(intent).startsWith("Undo") ? "Redo" : "Undo";
 
 /** @param undos - the result of `undosOf`. */
 export function stateOf(operation: Operation, undos: readonly Operation[]): string {
@@ -57,7 +58,8 @@ export function resultOf(operation: Operation): string {
   const total = `${isPartial ? "at least " : ""}${formatCount(keys + remaining, "key")}`;
   const count = remaining > 0 ? `${formatNumber(keys)} of ${total}` : total;
   const { skippedKeys: named = [] } = operation;
-  const names = named.length > 0 ? ` (${named.join(", ")}${skipped > named.length ? ", …" : ""})` : "";
+  const names =
+    named.length > 0 ? ` (${named.join(", ")}${skipped > named.length ? ", …" : ""})` : "";
   const rest = skipped > 0 ? `, and skipped ${formatNumber(skipped)}${names}` : "";
   const doubt = remaining > 0 && unconfirmed.length > 0 ? ". A request is still unconfirmed" : "";
   return `${isRedo(intent) ? "Changed" : VERBS[intent.kind]} ${count}${rest}${doubt}`;

@@ -32,7 +32,9 @@ export function digestOf(items: readonly (readonly unknown[])[]): number {
 
 /** Equals the digest of the request that made the writes. */
 export const digestOfWrites = (writes: readonly PastWrite[]): number =>
-  digestOf(writes.map(({ key, past, result }) => [key, guardOf(past), result?.value, result?.lease]));
+  digestOf(
+    writes.map(({ key, past, result }) => [key, guardOf(past), result?.value, result?.lease]),
+  );
 
 export function witnessOf(key: string, value: string, revision?: number): Witness {
   return { key, revision, digest: digestOf([[value]]) };

@@ -46,7 +46,12 @@ const INTENTS = {
   "rename into the source": { kind: "rename", source: "old/", target: "old/sub/", isPrefix: true },
   copy: { kind: "copy", source: "old/", target: "new/", isPrefix: true },
   "deletion of a prefix": { kind: "delete", source: "old/", isPrefix: true },
-  "deletion of a prefix in steps": { kind: "delete", source: "old/", isPrefix: true, isStepwise: true },
+  "deletion of a prefix in steps": {
+    kind: "delete",
+    source: "old/",
+    isPrefix: true,
+    isStepwise: true,
+  },
   "deletion of a key": { kind: "delete", source: "old/a", isPrefix: false },
   import: { kind: "import", prefix: "old/", fileName: "f", digest: 0, overwrites: true, form: {} },
   restore: { kind: "restore", source: "old/", isPrefix: true, revision: 2 },
@@ -152,7 +157,12 @@ class Run {
       if ((await settle(model, journal, operation)).keys > 0) return true;
       // The dialog shows a new preview.
       const [sample] = await model.range("old/");
-      return await deleteAll(this.#cluster, journal, { ...operation, revision: model.current }, sample);
+      return await deleteAll(
+        this.#cluster,
+        journal,
+        { ...operation, revision: model.current },
+        sample,
+      );
     }
     const plan = await planOperation(this.#cluster, journal, operation, { entries });
     if (plan.steps.length > 0) await applyPlan(this.#cluster, journal, plan, () => {});
@@ -328,7 +338,10 @@ function withSteadyWriter(model: ModelCluster, hot: string): Cluster {
       name === "now"
         ? model.now
         : (...args: unknown[]) => {
-            model.set({ [hot]: `hot ${model.current}`, ...(budget-- > 0 && { [`${hot}${budget}`]: "" }) });
+            model.set({
+              [hot]: `hot ${model.current}`,
+              ...(budget-- > 0 && { [`${hot}${budget}`]: "" }),
+            });
             return (model[name] as (...args: unknown[]) => unknown)(...args);
           },
   });
@@ -353,16 +366,23 @@ for (const [title, intent] of Object.entries(INTENTS)) {
       const finished = latest(journal, operation);
       assert.match(model.values()[hot]!, /^hot/);
       assert.equal(finished.remaining, 0);
-      assert.ok(finished.skippedKeys!.some((key) => key.startsWith(hot)), `${finished.skippedKeys}`);
+      assert.ok(
+        finished.skippedKeys!.some((key) => key.startsWith(hot)),
+        `${finished.skippedKeys}`,
+      );
       return finished;
     };
     const before = model.values();
     const operation = await run(intent, intent.kind === "copy" ? "new/b" : "old/b");
     assert.deepEqual(quiet(model.values()), quiet(expectedState(intent, before)));
-    const written = model.log.findLast(({ key, author }) => author === "console" && /\/[cd]$/.test(key))!;
+    const written = model.log.findLast(
+      ({ key, author }) => author === "console" && /\/[cd]$/.test(key),
+    )!;
     await run(undoIntent(operation, ""), written.key);
     const others = (values: Record<string, string>) =>
-      Object.entries(quiet(values)).filter(([key]) => !key.startsWith(written.key)).sort();
+      Object.entries(quiet(values))
+        .filter(([key]) => !key.startsWith(written.key))
+        .sort();
     assert.deepEqual(others(model.values()), others(before));
   });
 }

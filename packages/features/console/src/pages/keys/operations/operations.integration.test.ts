@@ -100,19 +100,21 @@ describe("operations on many keys", { skip: skipWithoutBrowser }, () => {
   });
 
   test("a rename on an earlier cluster does not hide a deletion with the same revision", async (t) => {
-    await fixture.put({ "here/k": "1", precious: "1" });
+    await fixture.put({ "here/k": "1" });
     const page = await fixture.open(t, "keys?prefix=here/");
     await openRename(page, "there/");
-    // The journal records the revision that the deletion will get.
-    await intercept(page, 1, async (route) => {
-      const { revision } = await (await route.fetch()).json();
-      await route.fulfill({ json: { revision: revision + 1 } });
-    });
     await submit(page, "Rename");
-    await fixture.api("DELETE", "keys/precious");
-    await page.goto(fixture.url("changes?tab=deleted&prefix=precious"));
+    const deletedAt = (await fixture.put({ "here/precious": "1" })) + 1;
+    await fixture.api("DELETE", "keys/here/precious");
+    await page.evaluate((revision) => {
+      for (const [name, json] of Object.entries<string>(localStorage))
+        localStorage[name] = json.replace(/"transactions":\[\d+/, `"transactions":[${revision}`);
+    }, deletedAt);
+    await page.goto(fixture.url("changes?tab=deleted&prefix=here/p"));
     await button(page, "Restore").waitFor();
-    await page.goto(fixture.url("changes?prefix=precious"));
+    await page.getByRole("tab", { name: "Operations" }).click();
+    await shows(page, "Made on another or an earlier cluster");
+    await page.goto(fixture.url("changes?prefix=here/p"));
     await page.getByRole("treeitem").first().click();
     await button(page, "Undo the deletion").waitFor();
   });

@@ -7,7 +7,14 @@ import { applyPlan, deleteAll, finishPlan } from "./apply.ts";
 import type { Write } from "./cluster.ts";
 import { resultOf, reversalOf, stateOf, titleOf } from "./describe.ts";
 import { isFromOtherHistory, REQUEST_LIFETIME_MS, settle } from "./history.ts";
-import { type Intent, latest, newOperation, type Operation, undoIntent, undosOf } from "./journal.ts";
+import {
+  type Intent,
+  latest,
+  newOperation,
+  type Operation,
+  undoIntent,
+  undosOf,
+} from "./journal.ts";
 import { type PlanOptions, planOperation } from "./plan.ts";
 
 function setUp(values: Record<string, string> = {}) {
@@ -74,9 +81,18 @@ test("a key that changes after the preview is skipped and named, and can then be
   const preview = await plan(operation);
   model.set({ "b/4": "theirs", "a/3": "newer", "a/5": "5" });
   await finishPlan(model, journal, preview);
-  assert.equal(resultOf(latest(journal, operation)), "Renamed 2 keys, and skipped 3 (a/3, b/4, a/5)");
+  assert.equal(
+    resultOf(latest(journal, operation)),
+    "Renamed 2 keys, and skipped 3 (a/3, b/4, a/5)",
+  );
   assert.equal(resultOf(await apply(operation, { includesConflicts: true })), "Renamed 5 keys");
-  assert.deepEqual(model.values(), { "b/1": "1", "b/2": "2", "b/3": "newer", "b/4": "4", "b/5": "5" });
+  assert.deepEqual(model.values(), {
+    "b/1": "1",
+    "b/2": "2",
+    "b/3": "newer",
+    "b/4": "4",
+    "b/5": "5",
+  });
 });
 
 test("an included key is tried again, but a later conflict on another key is not included", async () => {

@@ -126,13 +126,16 @@ export async function planOperation(
     if (step.some((change) => own.has(change.key) || own.isLatest(change))) {
       const changed = step.findLast((change) => !own.isLatest(change));
       if (changed) kept.push(changed.key);
-    } else if (operation.intent.kind !== "undo" && step.some(isNewer))
-      conflicts.push(step);
+    } else if (operation.intent.kind !== "undo" && step.some(isNewer)) conflicts.push(step);
     else due.push(step);
   }
   const steps = options.includesConflicts ? [...due, ...conflicts] : due;
   const excluded = options.includesConflicts ? [] : conflicts;
-  const skippedKeys = [...excluded.map((step) => conflictKeyOf(operation, step)), ...kept, ...expired];
+  const skippedKeys = [
+    ...excluded.map((step) => conflictKeyOf(operation, step)),
+    ...kept,
+    ...expired,
+  ];
   const skips = { conflicts, kept, expired, skippedKeys };
   const plan = { operation, revision, steps, notes, isPartial, ...skips };
   if (find(journal, operation.id)) update(journal, operation, () => countsOf(plan, 0));

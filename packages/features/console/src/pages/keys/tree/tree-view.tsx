@@ -108,19 +108,19 @@ export function TreeView({ poll }: { poll: unknown }) {
   if (rows.length === 0) return <p class="pane-message muted">No keys</p>;
   if (error !== undefined && !hasRows) return <ErrorState error={error} onRetry={reload} />;
   return (
-      <VirtualList
-        rows={rows}
-        rowHeight={ROW_HEIGHT}
-        renderRow={renderRow}
-        reveal={activeIndex < 0 ? undefined : { key: rowId(active), index: activeIndex }}
-        onRendered={onRendered}
-        attributes={{
-          role: "tree",
-          "aria-label": "Keys",
-          "aria-activedescendant": activeIndex < 0 ? undefined : "active-tree-row",
-          onKeyDown,
-        }}
-      />
+    <VirtualList
+      rows={rows}
+      rowHeight={ROW_HEIGHT}
+      renderRow={renderRow}
+      reveal={activeIndex < 0 ? undefined : { key: rowId(active), index: activeIndex }}
+      onRendered={onRendered}
+      attributes={{
+        role: "tree",
+        "aria-label": "Keys",
+        "aria-activedescendant": activeIndex < 0 ? undefined : "active-tree-row",
+        onKeyDown,
+      }}
+    />
   );
 }
 
