@@ -40,12 +40,12 @@ test("a change finds only the write that made it, however many newer records the
 test("a lease ID finds its grant, its writes and its revocation", async (t) => {
   const { url, records } = await startAuditedMember(t, {});
   const api = new PlainClient(url);
-  for (const ID of ["171", "172"])
-    await api.send("POST /rpc/lease/grant", { body: { ID, TTL: 600 } });
-  await api.send("POST /txn", { body: { do: [{ put: "a", value: "x", lease: "ab" }] } });
-  await api.send("DELETE /leases/ab");
+  const { lease } = (await api.send("POST /leases?ttl=600")).json;
+  await api.send("POST /leases?ttl=600");
+  await api.send("POST /txn", { body: { do: [{ put: "a", value: "x", lease }] } });
+  await api.send(`DELETE /leases/${lease}`);
   await records();
-  const { json } = await api.send("GET /audit?lease=00AB&reads=false");
+  const { json } = await api.send(`GET /audit?lease=${lease.toUpperCase()}&reads=false`);
   assert.deepEqual(
     json.records.map(({ method }: { method: string }) => method),
     ["LeaseRevoke", "Txn", "LeaseGrant"],

@@ -21,9 +21,12 @@ export interface TextPart {
   readonly isEscape: boolean;
 }
 
-/** @param isMultiline - keeps line feeds and tabs, and a space at the start or the end. */
-export function splitVisible(text: string, isMultiline = false): TextPart[] {
-  return text.split(isMultiline ? SPLITTER : LINE_SPLITTER).flatMap((part, index) => {
+/**
+ * @param isMultiline - keeps line feeds and tabs.
+ * @param isPart - keeps a space at the start or the end.
+ */
+export function splitVisible(text: string, isMultiline = false, isPart = isMultiline): TextPart[] {
+  return text.split(isPart ? SPLITTER : LINE_SPLITTER).flatMap((part, index) => {
     if (part === "") return [];
     const isEscape = index % 2 === 1 && !(isMultiline && (part === "\n" || part === "\t"));
     return { text: isEscape ? escapeCharacter(part) : part, isEscape };

@@ -4,6 +4,8 @@ export interface SafeTextProps {
   text: string;
   /** Keeps line breaks and tabs. */
   isMultiline?: boolean;
+  /** The text continues in another element, so a space at its start or end is not marked. */
+  isPart?: boolean;
   /** Longer text is cut off with an ellipsis. */
   maxLength?: number;
 }
@@ -12,12 +14,13 @@ export interface SafeTextProps {
  * Displays stored text, such as a key, a value or a user name. Invisible characters and bytes that
  * are not UTF-8 appear as escapes, and right-to-left text cannot reorder its surroundings.
  */
-export function SafeText({ text, isMultiline = false, maxLength = 2000 }: SafeTextProps) {
+export function SafeText(props: SafeTextProps) {
+  const { text, isMultiline = false, isPart, maxLength = 2000 } = props;
   const isCut = text.length > maxLength;
   const shown = isCut ? `${text.slice(0, maxLength).replace(/[\ud800-\udbff]$/, "")}…` : text;
   return (
     <bdi dir="ltr" class={isMultiline ? "safe-text multiline" : "safe-text"}>
-      {splitVisible(shown, isMultiline).map((part) =>
+      {splitVisible(shown, isMultiline, isPart).map((part) =>
         part.isEscape ? <span class="escape">{part.text}</span> : part.text,
       )}
     </bdi>

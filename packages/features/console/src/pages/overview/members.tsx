@@ -51,7 +51,7 @@ export function Members(view: ClusterView) {
           header: "URL",
           isSecondary: true,
           cell: ({ clientUrls, peerUrls }) => (
-            <div class="mono">
+            <div class="overview-urls mono">
               <SafeText text={clientUrls.join(", ")} />
               <div class="muted">
                 peer <SafeText text={peerUrls.join(", ")} />

@@ -1,12 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { SeededRandom } from "@kvorum/base";
+import { searchSeeds } from "@kvorum/base/testing";
 import { KeyTree } from "./key-tree.ts";
 
 /** A tree over a set of keys, with pages of three items. */
-function setUp(initial: readonly string[]) {
+function setUp(initial: readonly string[], respond = async () => {}) {
   const store = { keys: new Set(initial), revision: 1, reads: 0 };
   const tree = new KeyTree(async (prefix, from) => {
     store.reads++;
+    await respond();
     const selected = [...store.keys].filter((key) => key.startsWith(prefix) && key >= from).sort();
     const paths = [
       ...new Set(selected.map((key) => key.slice(0, key.indexOf("/", prefix.length) + 1) || key)),
@@ -83,4 +87,30 @@ test("a refresh of outdated rows does not move the window away from a revealed k
   await Promise.all([tree.reveal([], "g"), tree.refresh(rendered, store.revision)]);
   await tree.refresh(rendered, store.revision);
   assert.equal(shown(), "(earlier) g h i (more)");
+});
+
+test("a revealed key stays loaded, however responses, refreshes and stale renders interleave", async () => {
+  const keys = [..."abcdefghij"].flatMap((name) => [name, `h/${name}`]);
+  for (const seed of searchSeeds("1-200")) {
+    const random = new SeededRandom(seed);
+    const pending: (() => void)[] = [];
+    const { store, tree } = setUp(keys, () => new Promise((resolve) => pending.push(resolve)));
+    const key = random.pick(keys.filter((one) => one.startsWith("h/")));
+    const renders = [tree.rows.value];
+    void tree.reveal(["h/"], key);
+    for (let step = 0; step < 20 || pending.length > 0; step++) {
+      const rows = random.pick(renders).slice(random.pick([0, 1, 2, 3]));
+      if (step < 20 && random.chance(1, 2)) void tree.refresh(rows, ++store.revision);
+      for (const { kind, parent } of rows)
+        if (step < 20 && kind === "more" && random.chance(1, 3)) void tree.loadMore(parent);
+      if (random.chance(1, 2)) pending.reverse();
+      pending.pop()?.();
+      await setImmediate();
+      renders.push(tree.rows.value);
+    }
+    assert.ok(
+      tree.rows.value.some(({ path }) => path === key),
+      `KVORUM_SEEDS=${seed}-${seed}`,
+    );
+  }
 });

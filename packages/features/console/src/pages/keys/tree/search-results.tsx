@@ -119,11 +119,11 @@ function Highlighted({ text, needle }: { text: string; needle: string }) {
   const lead = [...text.slice(0, at)];
   return (
     <>
-      <SafeText text={lead.length > 26 ? `…${lead.slice(-24).join("")}` : lead.join("")} />
+      <SafeText text={lead.length > 26 ? `…${lead.slice(-24).join("")}` : lead.join("")} isPart />
       <mark>
-        <SafeText text={text.slice(at, at + needle.length)} />
+        <SafeText text={text.slice(at, at + needle.length)} isPart />
       </mark>
-      <SafeText text={text.slice(at + needle.length)} maxLength={200} />
+      <SafeText text={text.slice(at + needle.length)} maxLength={200} isPart />
     </>
   );
 }
