@@ -74,7 +74,7 @@ export { SeededRandom } from "./seeded-random.ts";
 export { SequenceMap } from "./sequence-map.ts";
 export { shellWord } from "./shell-word.ts";
 export { formatSize, parseSize } from "./size-text.ts";
-export { finishSteps, runInSlices } from "./steps.ts";
+export { finishSteps, runInSlices, tryFirstStep } from "./steps.ts";
 export { StopStack } from "./stop-stack.ts";
 export { decodeLossy, decodeTextFile } from "./text-file.ts";
 export { setSuspendAwareTimeout, unboundedTimers } from "./timers.ts";

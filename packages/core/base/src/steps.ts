@@ -37,3 +37,12 @@ export async function runInSlices<Progress, Result>(
     signal?.throwIfAborted();
   }
 }
+
+/**
+ * Runs the first slice of time-sliced work. Returns the result if the work has finished. Otherwise,
+ * abandons the work and returns null.
+ */
+export function tryFirstStep<Result>(steps: Generator<void, Result>): Result | null {
+  const step = steps.next();
+  return step.done === true ? step.value : null;
+}

@@ -27,7 +27,6 @@ export type {
   SliceChecksum,
 } from "./backend-port.ts";
 export { type BucketName, ETCD_BUCKETS } from "./backend-port.ts";
-export { finishSteps } from "./finish-steps.ts";
 export { byteTextJson, decodeByteText } from "./keyspace-v2/byte-text-json.ts";
 export { ACCOUNTS_ROOT, Keyspace, USER_ROOT } from "./keyspace-v2/keyspace.ts";
 export { KeyspaceError, keyspaceErrors } from "./keyspace-v2/keyspace-error.ts";

@@ -5,8 +5,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { join } from "node:path";
 import { test } from "node:test";
 import { deserialize, serialize } from "node:v8";
-import { SeededRandom } from "@kvorum/base";
-import { runToEnd } from "@kvorum/offline";
+import { finishSteps, SeededRandom } from "@kvorum/base";
 import { BboltReader, dataLayout, validateBbolt } from "@kvorum/storage";
 import { goServer, IS_DRILL, skipWithout, TemporaryDirectory, testSeeds } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
@@ -96,7 +95,7 @@ function usedPages(pages: readonly Uint8Array[]): Set<number> {
       return content.subarray(offset, offset + length);
     },
   });
-  runToEnd(validateBbolt(reader));
+  finishSteps(validateBbolt(reader));
   return used;
 }
 

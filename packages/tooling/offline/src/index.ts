@@ -3,7 +3,7 @@
 export { type DatabaseFile, lastRevision, openDatabaseFile } from "./database/database-file.ts";
 export { type FileLock, lockDatabase } from "./database/file-lock.ts";
 export { ownerOf } from "./database/file-owner.ts";
-export { checkStateWithoutKeys, hashKeys, loadState, runToEnd } from "./database/load-state.ts";
+export { checkStateWithoutKeys, hashKeys, loadState } from "./database/load-state.ts";
 export {
   databasePath,
   type MemberDatabase,

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { finishSteps } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { RequestError } from "@kvorum/proto";
-import { finishSteps, type Store } from "@kvorum/store";
+import { type Store } from "@kvorum/store";
 import { IndexCheckpoints } from "./index-checkpoints.ts";
 import type { SlicedJobs } from "./sliced-jobs.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import { join } from "node:path";
-import { CorruptionError } from "@kvorum/base";
+import { CorruptionError, finishSteps } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import {
   BBOLT_FILE,
@@ -18,7 +18,6 @@ import {
   type SnapshotMarker,
   validateBbolt,
 } from "@kvorum/storage";
-import { finishSteps } from "@kvorum/store";
 import { repairReport } from "./long-steps.ts";
 import type { PreparationTask } from "./preparation-task.ts";
 

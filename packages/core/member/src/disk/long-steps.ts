@@ -3,6 +3,7 @@
  * event loop, so that probes and peers are served, and are logged while they last.
  */
 
+import { runInSlices } from "@kvorum/base";
 import {
   type Backend,
   type BackendView,
@@ -20,7 +21,6 @@ import type { MemberEnvironment } from "../common/member-options.ts";
 
 type StepEnvironment = Pick<MemberEnvironment, "clock" | "timers" | "logger">;
 
-const SLICE_MS = 20;
 const FIRST_REPORT_MS = 1000;
 const REPORT_INTERVAL_MS = 5000;
 
@@ -35,27 +35,16 @@ export async function runLongStep<Result>(
   signal?: AbortSignal,
 ): Promise<Result> {
   const startMs = clock.monotonicMs();
-  let sliceStartMs = startMs;
+  const elapsed = (): number => Math.round(clock.monotonicMs() - startMs);
   let nextReportMs = FIRST_REPORT_MS;
-  for (;;) {
-    const { done, value } = work.next();
-    const nowMs = clock.monotonicMs();
-    const elapsedMs = Math.round(nowMs - startMs);
-    if (done === true) {
-      if (elapsedMs >= FIRST_REPORT_MS) logger.info(`finished ${step}`, { took: `${elapsedMs}ms` });
-      return value;
-    }
-    if (nowMs - sliceStartMs < SLICE_MS) continue;
-    if (elapsedMs >= nextReportMs) {
-      logger.info(step, { elapsed: `${elapsedMs}ms` });
-      nextReportMs = elapsedMs + REPORT_INTERVAL_MS;
-    }
-    await new Promise<void>((resolve) => {
-      timers.soon(resolve);
-    });
-    signal?.throwIfAborted();
-    sliceStartMs = clock.monotonicMs();
-  }
+  const onProgress = (): void => {
+    if (elapsed() < nextReportMs) return;
+    logger.info(step, { elapsed: `${elapsed()}ms` });
+    nextReportMs = elapsed() + REPORT_INTERVAL_MS;
+  };
+  const result = await runInSlices(work, { timers, clock, signal, onProgress });
+  if (elapsed() >= FIRST_REPORT_MS) logger.info(`finished ${step}`, { took: `${elapsed()}ms` });
+  return result;
 }
 
 export function repairReport(logger: Logger): (repair: Repair) => void {

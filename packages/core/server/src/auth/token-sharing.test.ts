@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { finishSteps } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { PeerRequestError } from "@kvorum/peer";
 import { SimulatedDisk } from "@kvorum/storage/testing";
-import { finishSteps, type SharedTokens } from "@kvorum/store";
+import { type SharedTokens } from "@kvorum/store";
 import { TokenSharing, type TokenSharingOptions } from "./token-sharing.ts";
 
 const TTL_MS = 60_000;

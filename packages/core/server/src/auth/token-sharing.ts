@@ -3,12 +3,12 @@
  * table at shutdown. `SharedTokens` has the rules.
  */
 
-import type { Clock, TimerHandle, Timers } from "@kvorum/base";
+import { type Clock, finishSteps, type TimerHandle, type Timers } from "@kvorum/base";
 import { pause } from "@kvorum/base/system";
 import type { Member } from "@kvorum/member";
 import { PeerRequestError, type PeerRequests } from "@kvorum/peer";
 import { RequestError } from "@kvorum/proto";
-import { finishSteps, SharedTokens } from "@kvorum/store";
+import { SharedTokens } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { ServerConfig } from "../config/server-config.ts";
 import { sha256, TokenFile } from "./token-file.ts";

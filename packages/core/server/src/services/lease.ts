@@ -1,15 +1,9 @@
 /** The Lease service. docs/spec/api.md 5. */
 
-import { concatBytes, EMPTY_BYTES } from "@kvorum/base";
+import { concatBytes, EMPTY_BYTES, finishSteps } from "@kvorum/base";
 import type { GrpcRoutes, UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
-import {
-  type Caller,
-  finishSteps,
-  leaseGrantCost,
-  RequestField,
-  visitPackedKeys,
-} from "@kvorum/store";
+import { type Caller, leaseGrantCost, RequestField, visitPackedKeys } from "@kvorum/store";
 import type { GrpcMember } from "../calls/grpc-member.ts";
 import type { LeaderMonitor } from "../calls/leader-monitor.ts";
 import type { LongLivedStreams } from "../calls/long-lived-streams.ts";

@@ -1,6 +1,6 @@
 /** A replica without a log, disk or peers, for service tests. It applies proposals synchronously. */
 
-import { crc32c, utf8ToBytes } from "@kvorum/base";
+import { crc32c, finishSteps, utf8ToBytes } from "@kvorum/base";
 import { type LargeReadCaller, type Member, RequestIds } from "@kvorum/member";
 import { PeerLease } from "@kvorum/peer";
 import { RequestError, raftpb } from "@kvorum/proto";
@@ -8,7 +8,6 @@ import { MemoryBackend } from "@kvorum/storage";
 import {
   type ApplyOutcome,
   type Caller,
-  finishSteps,
   Store,
   type StoreResponse,
   wrapRequest,

@@ -1,7 +1,6 @@
 /** Verifies an LMDB file before LMDB maps it, and reads the file's bytes as of one commit. */
 
-import { CorruptionError } from "@kvorum/base";
-import { finishSteps } from "@kvorum/store";
+import { CorruptionError, finishSteps } from "@kvorum/base";
 import type { FileSystem } from "../file-system.ts";
 import { ALWAYS_VERIFIED_BYTES } from "../limits.ts";
 import { type LmdbMeta, type ReadableFile, readMeta } from "./lmdb-format.ts";

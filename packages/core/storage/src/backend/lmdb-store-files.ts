@@ -12,7 +12,7 @@
  */
 
 import { basename, dirname, join } from "node:path";
-import { finishSteps } from "@kvorum/store";
+import { finishSteps } from "@kvorum/base";
 import type { FileSystem } from "../file-system.ts";
 import { Mark } from "../small-files.ts";
 import { writeAgain } from "./engine-failure.ts";

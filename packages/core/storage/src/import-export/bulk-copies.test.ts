@@ -4,9 +4,16 @@ import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { CorruptionError, crc32c, EMPTY_BYTES, SeededRandom, utf8ToBytes } from "@kvorum/base";
+import {
+  CorruptionError,
+  crc32c,
+  EMPTY_BYTES,
+  finishSteps,
+  SeededRandom,
+  utf8ToBytes,
+} from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
-import { finishSteps, type RecordSink } from "@kvorum/store";
+import { type RecordSink } from "@kvorum/store";
 import { open } from "lmdb";
 import type { BackendView } from "../backend/backend-port.ts";
 import { type BucketName, bucketNames, revisionKey } from "../backend/buckets.ts";

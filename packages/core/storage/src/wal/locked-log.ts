@@ -5,8 +5,7 @@
  */
 
 import { join } from "node:path";
-import type { CorruptionError } from "@kvorum/base";
-import { finishSteps } from "@kvorum/store";
+import { type CorruptionError, finishSteps } from "@kvorum/base";
 import { corruptionOf } from "../errors.ts";
 import type { FileSystem, OpenFile } from "../file-system.ts";
 import {

@@ -7,9 +7,8 @@
  */
 
 import { join } from "node:path";
-import { CorruptionError, EMPTY_BYTES, equalBytes } from "@kvorum/base";
+import { CorruptionError, EMPTY_BYTES, equalBytes, finishSteps } from "@kvorum/base";
 import { raftpb, type walpb } from "@kvorum/proto";
-import { finishSteps } from "@kvorum/store";
 import type { FileSystem } from "../file-system.ts";
 import { WAL_READ_WINDOW_BYTES } from "../limits.ts";
 import { RecordType } from "./record.ts";

@@ -15,10 +15,9 @@
  */
 
 import { join } from "node:path";
-import { assert } from "@kvorum/base";
+import { assert, finishSteps } from "@kvorum/base";
 import { queueMicrotask } from "@kvorum/base/microtask";
 import type { raftpb, walpb } from "@kvorum/proto";
-import { finishSteps } from "@kvorum/store";
 import { StorageError } from "../errors.ts";
 import type { FileSystem, OpenFile } from "../file-system.ts";
 import { WAL_FILL_PACE, WAL_RETAINED_BUFFER_BYTES, WAL_SEGMENT_BYTES } from "../limits.ts";

@@ -17,10 +17,9 @@
  * corruption, is thrown. The member must then stop, because its state may be partially updated.
  */
 
-import { assert, EMPTY_BYTES, latin1ToBytes } from "@kvorum/base";
+import { assert, EMPTY_BYTES, finishSteps, latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
 import type { Backend } from "../backend-port.ts";
-import { finishSteps } from "../finish-steps.ts";
 import type { AlarmCommands, LeaseCommands, MembershipCommands } from "../interfaces.ts";
 import type { Keyspace } from "../keyspace-v2/keyspace.ts";
 import { deleteRange } from "../kv/delete-range.ts";

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytesToLatin1, SeededRandom } from "@kvorum/base";
+import { bytesToLatin1, finishSteps as finish, SeededRandom } from "@kvorum/base";
 import { etcdserverpb, type Init } from "@kvorum/proto";
-import { finishSteps as finish } from "../finish-steps.ts";
 import type { ApplyOutcome } from "../response.ts";
 import { readPinned } from "../testing/pinned-body.ts";
 import { bytes, decodedTxn, rangeRequest, StoreHarness } from "../testing/store-harness.ts";

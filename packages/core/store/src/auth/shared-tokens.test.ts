@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "@kvorum/base";
+import { finishSteps, SeededRandom } from "@kvorum/base";
 import { testSeeds } from "@kvorum/base/testing";
-import { finishSteps } from "../finish-steps.ts";
 import { MAX_SHARED_NAME_LENGTH, MAX_SHARED_TOKENS } from "./limits.ts";
 import { SharedTokens } from "./shared-tokens.ts";
 import { SimpleTokens } from "./simple-tokens.ts";

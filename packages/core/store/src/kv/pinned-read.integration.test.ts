@@ -5,10 +5,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { concatBytes, SeededRandom } from "@kvorum/base";
+import { concatBytes, finishSteps, SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import type { RecordCopies } from "../backend-port.ts";
-import { finishSteps } from "../finish-steps.ts";
 import { pinnedBody } from "../testing/pinned-body.ts";
 import { failsWith, type RangeInit, rangeRequest, StoreHarness } from "../testing/store-harness.ts";
 import { copyRecords, measureRecords } from "./record-batch.ts";

@@ -7,8 +7,8 @@
  * `retain`, which copies the records that those compactions would delete.
  */
 
+import { finishSteps } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
-import { finishSteps } from "../finish-steps.ts";
 import type { MvccStore, RecordSource } from "../mvcc/mvcc-store.ts";
 import { FoundRevision } from "./found-revision.ts";
 import { PinnedRange } from "./pinned-range.ts";

@@ -15,10 +15,9 @@
  * docs/spec/apply.md 5.4. Limits: lease-limits.ts.
  */
 
-import { assert, CorruptionError, EMPTY_BYTES } from "@kvorum/base";
+import { assert, CorruptionError, EMPTY_BYTES, finishSteps } from "@kvorum/base";
 import { DecodeError, type etcdserverpb, leasepb, RequestError } from "@kvorum/proto";
 import type { Backend } from "../backend-port.ts";
-import { finishSteps } from "../finish-steps.ts";
 import type { LeaseCommands } from "../interfaces.ts";
 import { DueHeap } from "./due-heap.ts";
 import { KeyListing } from "./key-listing.ts";

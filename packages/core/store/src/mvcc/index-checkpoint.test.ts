@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytesToLatin1, crc32c, SeededRandom } from "@kvorum/base";
-import { finishSteps } from "../finish-steps.ts";
+import { bytesToLatin1, crc32c, finishSteps, SeededRandom } from "@kvorum/base";
 import type { MemoryBackend } from "../testing/memory-backend.ts";
 import { finish, StoreHarness } from "../testing/store-harness.ts";
 import { loadIndexCheckpoint } from "./index-checkpoint.ts";

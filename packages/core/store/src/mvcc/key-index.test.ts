@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytesToLatin1, latin1ToBytes, SeededRandom } from "@kvorum/base";
-import { finishSteps } from "../finish-steps.ts";
+import { bytesToLatin1, finishSteps, latin1ToBytes, SeededRandom } from "@kvorum/base";
 import { KeyIndex } from "./key-index.ts";
 import { hasLiveKeyAt } from "./kv-hash.ts";
 import { LEAF_KEYS } from "./limits.ts";

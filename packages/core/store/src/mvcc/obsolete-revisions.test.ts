@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytesToHex, crc32c, EMPTY_BYTES, SeededRandom } from "@kvorum/base";
-import { finishSteps } from "../finish-steps.ts";
+import { bytesToHex, crc32c, EMPTY_BYTES, finishSteps, SeededRandom } from "@kvorum/base";
 import { bytes, StoreHarness } from "../testing/store-harness.ts";
 import { REBUILD_SLICE_BYTES } from "./limits.ts";
 import { loadKeyIndex } from "./restore.ts";

@@ -3,10 +3,9 @@
  * decodes the responses. Keys and values are strings.
  */
 
-import { bytesToLatin1, crc32c, latin1ToBytes } from "@kvorum/base";
+import { bytesToLatin1, crc32c, finishSteps as finish, latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb, type Init, type mvccpb, raftpb } from "@kvorum/proto";
 import type { Backend } from "../backend-port.ts";
-import { finishSteps as finish } from "../finish-steps.ts";
 import { checkRange } from "../kv/range-plan.ts";
 import { checkTxn } from "../kv/txn-check.ts";
 import type { ApplyOutcome } from "../response.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EMPTY_BYTES } from "@kvorum/base";
-import { runToEnd, type StoreRecords } from "@kvorum/offline";
+import { EMPTY_BYTES, finishSteps } from "@kvorum/base";
+import { type StoreRecords } from "@kvorum/offline";
 import { revisionKey } from "@kvorum/storage";
 import { fillableGaps, surveyKeys } from "./key-survey.ts";
 
@@ -17,7 +17,7 @@ function keysOf(revisions: number[], located: [number, number][]) {
       return { gaps, lostCount: gaps.length, foundCount: 0 };
     },
   };
-  return runToEnd(surveyKeys(records, COMPACTED, 1));
+  return finishSteps(surveyKeys(records, COMPACTED, 1));
 }
 
 function survey(revisions: number[], located: [number, number][] = []) {

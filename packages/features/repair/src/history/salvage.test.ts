@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { openStore } from "@kvorum/archive";
-import { bytesToUtf8, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
-import { runToEnd, type StoreRecords } from "@kvorum/offline";
+import { bytesToUtf8, EMPTY_BYTES, finishSteps, utf8ToBytes } from "@kvorum/base";
+import { type StoreRecords } from "@kvorum/offline";
 import { etcdserverpb, mvccpb, type raftpb } from "@kvorum/proto";
 import { LogSurvey, MemoryBackend, MemoryFileSystem, Wal } from "@kvorum/storage";
 import { RequestField, wrapRequest } from "@kvorum/store";
@@ -100,11 +100,11 @@ function run(
     isAppliedExact: true,
     applied: { index: applied, term: 2 },
   };
-  const result = runToEnd(
+  const result = finishSteps(
     salvage({
       ...task,
-      keys: merged(runToEnd(surveyKeys(records, compacted, 1))),
-      log: runToEnd(LogSurvey.read(at)),
+      keys: merged(finishSteps(surveyKeys(records, compacted, 1))),
+      log: finishSteps(LogSurvey.read(at)),
     }),
   );
   const added = result.added.map(({ value }) => mvccpb.decodeKeyValue(value));
@@ -165,8 +165,8 @@ test("only the end of a long log is held in memory", () => {
   assert.deepEqual([added, gaps, isShortened], [["g v1"], [{ after: 2, before: 4 }], true]);
   // The entries that the store lacks are always applied.
   assert.equal(run(requests, { applied: 2, maxOperations: 1 }).proved.index, 8);
-  assert.equal(runToEnd(readWrites(entries, 8))?.length, 8);
-  assert.equal(runToEnd(readWrites(entries, 7)), null);
+  assert.equal(finishSteps(readWrites(entries, 8))?.length, 8);
+  assert.equal(finishSteps(readWrites(entries, 7)), null);
 });
 
 test("with consent, a guard on a lost revision holds, and an outdated guard fails", () => {

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { openStore } from "@kvorum/archive";
-import { EMPTY_BYTES, type SeededRandom, utf8ToBytes } from "@kvorum/base";
+import { EMPTY_BYTES, finishSteps, type SeededRandom, utf8ToBytes } from "@kvorum/base";
 import type { Session } from "@kvorum/feature-kit/command";
-import { type ExaminedStore, runToEnd, type StoreRecords } from "@kvorum/offline";
+import { type ExaminedStore, type StoreRecords } from "@kvorum/offline";
 import { etcdserverpb, type Init, type raftpb } from "@kvorum/proto";
 import { bucketNames, LogSurvey, MemoryBackend, MemoryFileSystem, Wal } from "@kvorum/storage";
 import { RequestField, wrapRequest } from "@kvorum/store";
@@ -143,7 +143,7 @@ async function plan(subject: TinyCase) {
   wal.append({ entries: entries.slice(logFrom - 1), hardState });
   wal.sync();
   wal.close();
-  const log = runToEnd(LogSurvey.read(at));
+  const log = finishSteps(LogSurvey.read(at));
   const session = {
     flags: { bool: (name: string) => name === "keep-readable" && subject.keepsReadable },
     progress: { begin() {}, at() {} },

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { openStore } from "@kvorum/archive";
+import { finishSteps } from "@kvorum/base";
 import { unreferencedTimers } from "@kvorum/base/system";
-import { runToEnd } from "@kvorum/offline";
 import { type DataLayout, LmdbBackend, LogSurvey, NodeFileSystem } from "@kvorum/storage";
 import type { Store } from "@kvorum/store";
 import { applyEntry, type History, type State, stateOf } from "./history.ts";
@@ -32,7 +32,7 @@ export async function readAfterStart<Result>(
   const backend = LmdbBackend.open({ ...options, onFailure: assert.ifError });
   try {
     const store = openStore(backend);
-    const log = runToEnd(
+    const log = finishSteps(
       LogSurvey.read({ fileSystem: new NodeFileSystem(), directory: walDirectory }),
     );
     const first = store.appliedIndex + 1;

@@ -1,15 +1,9 @@
 /** Computes the digest that is used to compare a replayed state with a full snapshot. */
 
 import { createHash } from "node:crypto";
-import { EMPTY_BYTES } from "@kvorum/base";
+import { EMPTY_BYTES, finishSteps } from "@kvorum/base";
 import { exportedView, fastCrc32c } from "@kvorum/storage";
-import {
-  type Backend,
-  finishSteps,
-  readKeyspaceImage,
-  Store,
-  type StoreOptions,
-} from "@kvorum/store";
+import { type Backend, readKeyspaceImage, Store, type StoreOptions } from "@kvorum/store";
 import type { StateDigest } from "../format/metadata.ts";
 
 /** Opens a store without a quota. The quota changes a write's response but never its effect. */

@@ -1,5 +1,6 @@
 /** Loads the state in a database file with the server's own code. Nothing is written back. */
 
+import { finishSteps } from "@kvorum/base";
 import { type BucketName, EditedView, fastCrc32c } from "@kvorum/storage";
 import {
   type KeyspaceImage,
@@ -33,7 +34,9 @@ export function loadState({ view, sizeBytes }: DatabaseFile, keyspace?: Keyspace
 export function hashKeys({ view, sizeBytes }: DatabaseFile, revision: number): StoredHash {
   const backend = new EditedView(view, { sizeBytes });
   const options = { crc32c: fastCrc32c, hashSeed: 0, isOnlyForHash: true };
-  return runToEnd(openStore(backend, runToEnd(loadKeyIndex(backend, options))).hashKv(revision));
+  return finishSteps(
+    openStore(backend, finishSteps(loadKeyIndex(backend, options))).hashKv(revision),
+  );
 }
 
 function openStore(backend: EditedView, index?: StoredIndex): Store {
@@ -67,11 +70,4 @@ export function checkStateWithoutKeys(database: DatabaseFile): void {
       [Symbol.dispose]: () => {},
     },
   });
-}
-
-export function runToEnd<T>(work: Generator<unknown, T>): T {
-  for (;;) {
-    const step = work.next();
-    if (step.done === true) return step.value;
-  }
 }

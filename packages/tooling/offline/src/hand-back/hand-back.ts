@@ -14,7 +14,7 @@
  */
 
 import { join, resolve } from "node:path";
-import { type Timers, utf8ToBytes } from "@kvorum/base";
+import { finishSteps, type Timers, utf8ToBytes } from "@kvorum/base";
 import type { LogFields } from "@kvorum/command-kit";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
 import {
@@ -42,7 +42,6 @@ import {
   withoutRemainingTtls,
 } from "@kvorum/store";
 import { counted } from "../database/counted-view.ts";
-import { runToEnd } from "../database/load-state.ts";
 import { placeOfLog, publish, syncWayTo } from "../database/publish.ts";
 import { RunningMemberError } from "../stopped/stopped-files.ts";
 import { applyForeign } from "./foreign-entries.ts";
@@ -199,7 +198,7 @@ async function writeState(
     applyForeign({ store, entries, hardState, release, memberId: source.memberId, log });
     lowerVersions(backend, store.members, { release, log });
     if (options.identity !== undefined) standAlone(store, options.identity.memberId);
-    const hash = runToEnd(store.hashKv(0));
+    const hash = finishSteps(store.hashKv(0));
     const marker = { index: store.appliedIndex, term: store.appliedTerm };
     const confState = store.confState ?? { voters: [], learners: [] };
     await flush(backend);
@@ -263,7 +262,7 @@ async function checkExport(
 ): Promise<void> {
   using file = ports.fileSystem.open(written.path, "read");
   const reader = new BboltReader(file);
-  runToEnd(validateBbolt(reader));
+  finishSteps(validateBbolt(reader));
   const checksums = await databaseChecksums(reader, ports.timers);
   const differing = await differingBuckets(written.view, checksums, ports.timers);
   if (differing.length === 0) return;

@@ -1,6 +1,6 @@
 /** Verifies all data of a stopped member, and compares its log with its store. Changes nothing. */
 
-import { CorruptionError } from "@kvorum/base";
+import { CorruptionError, finishSteps } from "@kvorum/base";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import { PeerReleaseFile, RecoveryIntentFile } from "@kvorum/member/files";
 import { DecodeError, etcdserverpb, raftpb } from "@kvorum/proto";
@@ -15,7 +15,6 @@ import {
   type SnapshotMarker,
 } from "@kvorum/storage";
 import { AuthField, authFieldOf, EntryParser, memberIdText } from "@kvorum/store";
-import { runToEnd } from "../database/load-state.ts";
 import type { ExaminedStore, RunWork } from "./examined-store.ts";
 import { examineGo, type GoFindings, type VersionAt, versionSetBy } from "./go-examination.ts";
 import { type KnownMembers, knownMembers } from "./known-members.ts";
@@ -50,7 +49,7 @@ const CHECK_WAL_DIR = "if the WAL has a separate directory, check --wal-dir";
 /** @throws CommandError if the WAL belongs to another member. */
 export async function examine(
   files: StoppedFiles,
-  runWork: RunWork = async (_action, work) => runToEnd(work),
+  runWork: RunWork = async (_action, work) => finishSteps(work),
 ): Promise<Examination> {
   const { fileSystem, isGo } = files;
   const { walDirectory: directory, snapDirectory } = files.layout;

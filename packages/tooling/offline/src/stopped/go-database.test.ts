@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import v8 from "node:v8";
-import { CorruptionError } from "@kvorum/base";
+import { CorruptionError, finishSteps } from "@kvorum/base";
 import { etcdserverpb, mvccpb } from "@kvorum/proto";
 import {
   BboltWriter,
@@ -12,7 +12,6 @@ import {
   Wal,
 } from "@kvorum/storage";
 import { RequestField, wrapRequest } from "@kvorum/store";
-import { runToEnd } from "../database/load-state.ts";
 import { verifyGoDatabase } from "./go-database.ts";
 
 const PAGE = 4096;
@@ -57,7 +56,7 @@ function logOf(writes: readonly Guarded[], compaction?: Compaction): LogSurvey {
   wal.append({ entries, hardState: { term: 2, vote: 0n, commit: entries.length } });
   wal.sync();
   wal.close();
-  return runToEnd(LogSurvey.read(at));
+  return finishSteps(LogSurvey.read(at));
 }
 
 function databaseOf(
@@ -97,7 +96,7 @@ function withFreeLeaf(content: Buffer, record: Stored): Buffer {
 function findingOf(content: Buffer, writes: readonly Guarded[], compaction?: Compaction): string {
   const read = (offset: number, length: number) => content.subarray(offset, offset + length);
   const file = { path: "db", sizeBytes: () => content.length, read };
-  const result = runToEnd(verifyGoDatabase(file, logOf(writes, compaction)));
+  const result = finishSteps(verifyGoDatabase(file, logOf(writes, compaction)));
   assert.ok(!(result instanceof CorruptionError));
   return result.corruption?.message ?? "none";
 }

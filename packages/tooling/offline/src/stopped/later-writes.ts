@@ -2,7 +2,7 @@
 
 import { realpathSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { bytesToUtf8, EMPTY_BYTES } from "@kvorum/base";
+import { bytesToUtf8, EMPTY_BYTES, finishSteps } from "@kvorum/base";
 import { DecodeError, type raftpb } from "@kvorum/proto";
 import {
   dataLayout,
@@ -15,7 +15,6 @@ import {
 } from "@kvorum/storage";
 import { decodeV2Request } from "@kvorum/store";
 import type { DatabaseFile } from "../database/database-file.ts";
-import { runToEnd } from "../database/load-state.ts";
 import { effectOf, isWrite } from "./log-writes.ts";
 
 /** The state of the member that a database file belongs to. */
@@ -83,6 +82,6 @@ function countLaterWrites(
       if (!(error instanceof DecodeError)) throw error;
     }
   });
-  runToEnd(survey);
+  finishSteps(survey);
   return indexes.length;
 }

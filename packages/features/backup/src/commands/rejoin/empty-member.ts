@@ -1,8 +1,7 @@
 /** The files of a member that has its IDs, and is waiting for a leader's snapshot. */
 
 import { join } from "node:path";
-import { CorruptionError } from "@kvorum/base";
-import { runToEnd } from "@kvorum/offline";
+import { CorruptionError, finishSteps } from "@kvorum/base";
 import { DecodeError, etcdserverpb, raftpb } from "@kvorum/proto";
 import {
   dataLayout,
@@ -49,7 +48,7 @@ export function inspectLog(
   let log: LogSurvey;
   let metadata: etcdserverpb.Metadata;
   try {
-    log = runToEnd(LogSurvey.read({ fileSystem, directory }));
+    log = finishSteps(LogSurvey.read({ fileSystem, directory }));
     if (log.metadata === null) return "other";
     metadata = etcdserverpb.decodeMetadata(log.metadata);
   } catch (error) {

@@ -3,17 +3,11 @@
 import { createHash } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
 import { hasArchive, parseLocation, setting } from "@kvorum/archive";
-import { formatSize } from "@kvorum/base";
+import { finishSteps, formatSize } from "@kvorum/base";
 import { unreferencedTimers } from "@kvorum/base/system";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
-import {
-  loadState,
-  openDatabaseFile,
-  RestoreError,
-  runToEnd,
-  verifySnapshotChecksum,
-} from "@kvorum/offline";
+import { loadState, openDatabaseFile, RestoreError, verifySnapshotChecksum } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
 import { deriveClusterId, type Store } from "@kvorum/store";
 import { REVISION_MARGIN, type Source } from "./source.ts";
@@ -49,7 +43,7 @@ export async function withSnapshotSource<Result>(
   }
   const file = openDatabaseFile(path, { fileSystem, timers: unreferencedTimers });
   try {
-    runToEnd(file.check());
+    finishSteps(file.check());
     const keyspace = file.readKeyspace();
     const store = loadState(file, keyspace);
     const { view, sizeBytes, sizeInUseBytes } = file;

@@ -1,10 +1,10 @@
 /** The parts of a state that a restore must reproduce, read from a member or from a replay. */
 
 import type { OfflineStore } from "@kvorum/archive";
-import { EMPTY_BYTES } from "@kvorum/base";
+import { EMPTY_BYTES, finishSteps } from "@kvorum/base";
 import type { Etcd } from "@kvorum/library";
 import { leasepb } from "@kvorum/proto";
-import { finishSteps, readKeyspaceImage } from "@kvorum/store";
+import { readKeyspaceImage } from "@kvorum/store";
 import { auth, lease, maintenance } from "@kvorum/transport";
 
 /**
