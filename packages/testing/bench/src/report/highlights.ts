@@ -30,38 +30,37 @@ function one(
   return { title, detail, case: name, figure, ...places };
 }
 
+const ONE_CORE = "One core, TLS";
+const MODEL = "A model of four cores, TLS";
+const STORE = "500,000 keys";
+
 /**
  * At most eight rows, including one on which Kvorum loses. Each must be understandable without the
- * benchmark page. A row is omitted until its case has been measured.
+ * benchmark page, which does not repeat them. A row is omitted until its case has been measured.
  */
 export const readmeHighlights: readonly Highlight[] = [
-  one("300 requests/s to three members", "p99 latency", "everyday load", "300/s, p99"),
-  one("Kubernetes with 1,000 pods on one member", "CPU time", "control plane", "CPU"),
-  one(
-    "Kubernetes with 1,000 pods on one member",
-    "bytes written to the disk",
-    "control plane on ext4",
-    DEVICE_BYTES,
-  ),
-  one("1,000 TLS clients of three members", "reads", READS.case, "throughput"),
-  one("100 TLS clients of three members", "puts of 3 KB", MEDIUM_PUTS.case, "throughput"),
+  one(ONE_CORE, "gets on 500 connections", "per core", "get 500x1"),
+  one(ONE_CORE, "puts on 500 connections", "per core", "put 256 B 500x1"),
+  one(MODEL, "gets on 500 connections", "model of four cores", "get 500x1"),
+  one(STORE, "from a snapshot to the first read", "recovery", "restore, to the first read"),
+  one(STORE, "restart after a crash", "recovery", "restart after a crash"),
+  one(STORE, "a follower catches up on 100,000 writes", "recovery", "a follower catches up"),
   one("The leader is killed", "time to the next write", "failover", "next acknowledged write"),
-  one(
-    "The leader's disk stalls for 20 s",
-    "failed calls",
-    "stalled disk on the leader",
-    "failed calls",
-  ),
-  one(
-    "A follower has missed 100,000 writes",
-    "time to catch up",
-    "cluster catch-up by snapshot",
-    "catch-up",
-  ),
+  one("etcdctl get", "whole command", "start", "etcdctl get"),
 ];
 
 /** By the name of the page's generated region. */
 export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
+  capacity: [
+    one("Gets", "100 connections, 10 calls each", "per core", "get 100x10"),
+    one("Puts", "100 connections, 10 calls each", "per core", "put 256 B 100x10"),
+    one("Lists of 50 kB", "10 connections", "per core", "list of 50 kB 10x4"),
+    one("Puts", "one client", "per core", "put 256 B 1x1"),
+  ],
+  cores: [
+    one("Puts", "500 connections", "model of four cores", "put 256 B 500x1"),
+    one("Gets", "100 connections, 10 calls each", "model of four cores", "get 100x10"),
+  ],
   deployed: [
     one("300 requests/s", "CPU", "everyday load", "300/s, CPU"),
     one("300 requests/s", "p99", "everyday load", "300/s, p99"),
@@ -100,29 +99,22 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     one("Kubernetes mix", "update, p50", "kubernetes mix", "update, p50"),
   ],
   faults: [
-    one("Failover", "leader killed", "failover", "next acknowledged write", {
-      chart: "costs",
-    }),
     one("Isolated member", "p99 of all calls", "isolated member", "calls, p99"),
     one("Distance", "puts, 70 ms between members", "distance 70 ms between members", "puts"),
     one("Slow disk", "leader", "slow disk on the leader", "put, p50", { chart: "costs" }),
+    one("Stalled disk", "failed calls", "stalled disk on the leader", "failed calls"),
     one("Flood", "large reads; needs rate limits", "flood", "large ranges, p99", {
       chart: "costs",
     }),
   ],
   operations: [
-    one("Idle CPU", "first 5 s after startup", "idle", "CPU after startup", { chart: "costs" }),
-    one("Idle CPU", "11 to 16 s after startup", "idle", "CPU from 11 to 16 s"),
     one("Idle CPU", "steady state, 20 to 40 s", "idle", "CPU from 20 to 40 s", { chart: "costs" }),
-    one("Follower catch-up", "by snapshot", "cluster catch-up by snapshot", "catch-up", {
-      chart: "costs",
-    }),
-    one("400 MB of values", "restart after SIGKILL", "large store", "restart after SIGKILL"),
+    one(STORE, "snapshot save", "recovery", "snapshot save", { chart: "costs" }),
+    one(STORE, "a new member serves", "recovery", "a new member serves", { chart: "costs" }),
+    one(STORE, "HashKV", "recovery", "HashKV", { chart: "costs" }),
     one("400 MB of values", "longest put in a compaction", "large store", "compaction, stall"),
-    one("HashKV", "200 MB", "backup", "HashKV", { chart: "costs" }),
     one("Memory", "after a restart", "memory", "restarted, resident", { chart: "costs" }),
     one("Startup", "CPU", "start", "CPU until healthy"),
-    one("etcdctl get", "whole command", "start", "etcdctl get", { chart: "costs" }),
     one("Audit log", "put throughput kept", "audit log", "put, audit, throughput kept"),
   ],
 };

@@ -81,7 +81,6 @@ export function generateFiles(
   const page = fillRegions(PAGE, read(PAGE), {
     run: describeRun(results),
     ...Object.fromEntries(summaries),
-    cores: coresEstimate(rows),
   });
   const versions = `Measured at commit ${results.commit} on Node.js ${results.node}, with Go etcd ${results.etcd}.`;
   return new Map([
@@ -226,21 +225,6 @@ function membersTable(rows: readonly Row[]): string {
   );
   const costs = ["Latency, ms", "CPU, µs"];
   return table(["Members", "Puts/s", ...costs, "Reads/s", ...costs], lines, 1);
-}
-
-/**
- * Estimates how many cores Go etcd would need to match the throughput of one Kvorum member, assuming
- * constant CPU time per request.
- */
-function coresEstimate(rows: readonly Row[]): string {
-  const cores = ["range 100x10", "range 1000x1", "put 100x10", "put 1000x1"].flatMap((name) => {
-    const perSecond = findRow(rows, name, "throughput")?.values["kvorum"]?.median;
-    const cpuUs = findRow(rows, name, "CPU")?.values["etcd"]?.median;
-    return perSecond && cpuUs ? [Math.ceil((perSecond * cpuUs) / 1e6)] : [];
-  });
-  if (cores.length === 0) return "The run has no figures for an estimate.";
-  const range = [...new Set([Math.min(...cores), Math.max(...cores)])].join(" to ");
-  return `One Go etcd member without TLS would need an estimated ${range} cores to overtake Kvorum.`;
 }
 
 /** Replaces the text between `<!-- generated: NAME -->` and `<!-- end -->` for each name. */

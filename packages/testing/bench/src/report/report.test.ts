@@ -176,13 +176,13 @@ test("the README has at most eight rows, all from the default run", () => {
   for (const one of readmeHighlights) assert.ok(DEFAULT_CASES.includes(one.case), one.case);
 });
 
-test("the README shows puts of 3 KB once they are measured, and omits the row until then", () => {
+test("the README shows a figure once it is measured, and omits the row until then", () => {
   const readmeOf = (name: string) => {
-    const rows = toRows(samples(name, "throughput", { kvorum: [123], etcd: [456] }));
+    const rows = toRows(samples(name, "next acknowledged write", { kvorum: [123], etcd: [456] }));
     return generateFiles({ ...setup, rows }).get("README.md")!;
   };
-  assert.match(readmeOf("mutual TLS put 3 KB"), /puts of 3 KB +\| +123/);
-  assert.doesNotMatch(readmeOf("mutual TLS put 256 B"), /puts of 3 KB/);
+  assert.match(readmeOf("failover"), /time to the next write +\| +123/);
+  assert.doesNotMatch(readmeOf("idle"), /time to the next write/);
 });
 
 test("the README's table has a figure on which Kvorum loses", () => {
