@@ -22,5 +22,5 @@ export { GrpcStatus, parseGrpcTimeout } from "./grpc/status.ts";
 export { type ChannelOptions, ClientStream, GrpcChannel } from "./shell/channel.ts";
 export { Http2Server } from "./shell/server.ts";
 export { sniffProtocol } from "./shell/sniff.ts";
-export type { DirectSocket } from "./shell/socket-link.ts";
+export { type DirectSocket, isDirectSocket } from "./shell/socket-link.ts";
 export { UnfinishedHandshakes } from "./shell/unfinished-handshakes.ts";

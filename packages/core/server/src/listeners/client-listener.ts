@@ -15,7 +15,13 @@ import net from "node:net";
 import type { Duplex } from "node:stream";
 import { type Clock, Scheduler, type Timers } from "@kvorum/base";
 import { setReadableHighWaterMark } from "@kvorum/base/node-internals";
-import { type Http2Server, sniffProtocol, systemClock, unreferencedTimers } from "@kvorum/http2";
+import {
+  type Http2Server,
+  isDirectSocket,
+  sniffProtocol,
+  systemClock,
+  unreferencedTimers,
+} from "@kvorum/http2";
 import { listening, listenTcp, type TcpAddress } from "@kvorum/net";
 import { bindSharedPort } from "../process/c-library.ts";
 import { ConnectionStarts } from "../tls/connection-starts.ts";
@@ -27,7 +33,6 @@ import { HeldConnections } from "./held-connections.ts";
 import { removeStaleSocket } from "./stale-socket.ts";
 import { peek, respondToProbe } from "./startup-probes.ts";
 import type { IoThreads } from "./threads/io-threads.ts";
-import { ThreadSocket } from "./threads/thread-socket.ts";
 
 /** The readable high-water mark of an HTTP/1.1 connection. */
 export const READ_BUFFER_BYTES = 64 << 10;
@@ -230,7 +235,7 @@ export class ClientListener {
         protocols: ["http/1.1", "h2"],
         onSecure: (socket) => {
           if (this.#servers !== null) this.#takeSecure(socket);
-          else if (socket instanceof ThreadSocket) this.#holdHttp2(socket);
+          else if (isDirectSocket(socket)) this.#holdHttp2(socket);
           else this.#holdUnlessProbe(socket, true);
         },
         threads: this.#threads,
@@ -239,7 +244,7 @@ export class ClientListener {
     for (const socket of this.#held.of(this)) this.#holdUnlessProbe(socket as net.Socket, false);
   }
 
-  #holdHttp2(socket: ThreadSocket): void {
+  #holdHttp2(socket: SecureSocket): void {
     this.#held.add(this, socket);
     // Fill the socket's buffer, which reveals whether the client leaves.
     socket.read(0);
@@ -319,7 +324,7 @@ export class ClientListener {
   /** Dispatches a connection after its TLS handshake. */
   #takeSecure(socket: SecureSocket): void {
     const { http, http2 } = this.#servers!;
-    if (socket instanceof ThreadSocket) {
+    if (isDirectSocket(socket)) {
       http2!.accept(socket, null);
     } else if (http2 !== null && (http === null || socket.alpnProtocol === "h2")) {
       http2.accept(socket, null);

@@ -11,9 +11,8 @@ import type { Socket } from "node:net";
 import type { SecureContextOptions, TLSSocket } from "node:tls";
 import { messageOf, type TimerHandle } from "@kvorum/base";
 import { hasReceivedEnd } from "@kvorum/base/node-internals";
+import { type DirectSocket, isDirectSocket } from "@kvorum/http2";
 import { authorizeClient, type Certificate, type Chain, formatIp } from "@kvorum/net";
-import type { IoThreads } from "../listeners/threads/io-threads.ts";
-import { ThreadSocket } from "../listeners/threads/thread-socket.ts";
 import { peekProtocols } from "./client-hello.ts";
 import {
   checkAddressByName,
@@ -23,12 +22,32 @@ import {
   IdentityRejected,
   plainAddress,
 } from "./client-identity.ts";
+import type { ConnectionStarts } from "./connection-starts.ts";
 import { type FinishedHandshake, type HandshakeListener, Handshaker } from "./handshaker.ts";
 import { HANDSHAKE_TIMEOUT_MS, IDENTITY_TIMEOUT_MS, MAX_PENDING_IDENTITIES } from "./limits.ts";
 import { alertFor } from "./rejection.ts";
 import type { ServerSide } from "./server-side.ts";
 
-export type SecureSocket = TLSSocket | ThreadSocket;
+/** A connection whose TCP and TLS are on an I/O thread. */
+type MovedSocket = DirectSocket & { authorized: boolean };
+
+export type SecureSocket = TLSSocket | MovedSocket;
+
+export interface MovedHandshake {
+  readonly context: SecureContextOptions;
+  readonly requestsCertificate: boolean;
+  readonly listener: HandshakeListener<MovedSocket>;
+}
+
+export interface HandshakeThreads {
+  /** Makes a queue of handshakes wait while the threads are busy with earlier ones. */
+  throttle(starts: ConnectionStarts): void;
+  /**
+   * Moves a connection whose buffered input starts with a ClientHello, and starts the handshake.
+   * Returns false if it must stay on this thread.
+   */
+  moveTls(raw: Socket, handshake: MovedHandshake): boolean;
+}
 
 export interface TerminatorOptions {
   readonly side: ServerSide;
@@ -37,7 +56,7 @@ export interface TerminatorOptions {
   /** Receives the connections that passed every check. */
   readonly onSecure: (socket: SecureSocket) => void;
   /** Take over the connections that negotiate HTTP/2. Every check still runs on this thread. */
-  readonly threads?: IoThreads | null;
+  readonly threads?: HandshakeThreads | null;
 }
 
 /** The state of a connection until its handshake finishes. */
@@ -145,7 +164,7 @@ export class TlsTerminator {
     }
   }
 
-  #run(handshake: Handshake, threads: IoThreads | null): void {
+  #run(handshake: Handshake, threads: HandshakeThreads | null): void {
     const { side } = this.#options;
     const { raw } = handshake;
     let context: SecureContextOptions;
@@ -199,7 +218,7 @@ export class TlsTerminator {
       socket.destroy();
       return;
     }
-    if (!(socket instanceof ThreadSocket)) this.#watchForRejection(socket, serverName, handshake);
+    if (!isDirectSocket(socket)) this.#watchForRejection(socket, serverName, handshake);
     if (!side.requiresCertificate) {
       finished.proceed();
       onSecure(socket);

@@ -291,7 +291,7 @@ function checkSocketLoad({ windowSeconds }: Evidence, report: Report, member: Re
     summary: `Client connections saturate the main thread of ${member.name}`,
     evidence: `It was busy for ${percent(Math.min(1, busy))} of the window and spent ${percent(system / busy)} of that in system calls, while ${idle.toFixed(1)} cores were idle.`,
     cause: "Many connections send a few requests each, so most of the time goes to TCP and TLS.",
-    advice: `Restart the member with --io-threads=${count}. That takes about 60 MB, and doubles the latency of a lone client.`,
+    advice: `Restart the member with --io-threads=${count}. That takes about 75 MB, and doubles the latency of a lone client.`,
     commands: [`etcd --io-threads=${count} FLAGS`],
   });
 }

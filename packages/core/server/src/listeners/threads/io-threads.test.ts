@@ -54,10 +54,11 @@ async function connectPair(t: Pick<TestContext, "after"> | SuiteContext, threads
   const [raw] = (await once(server, "connection")) as [Socket];
   server.close();
   const moved = threads.movePlain(raw)!;
-  if ("after" in t) t.after(() => {
-    client.destroy();
-    moved.destroy();
-  });
+  if ("after" in t)
+    t.after(() => {
+      client.destroy();
+      moved.destroy();
+    });
   return { client, raw, moved };
 }
 
@@ -199,7 +200,9 @@ testInBothModes("the request of a client that left during a long startup is not 
   const later: Promise<unknown>[] = [];
   for (const count of [2, 3]) {
     later.push(openSession(t, `https://127.0.0.1:${site.port}`));
-    await until(() => site.side.starts.queue.startedTotal === count && site.side.handshakes.size === 0);
+    await until(
+      () => site.side.starts.queue.startedTotal === count && site.side.handshakes.size === 0,
+    );
   }
   site.serve();
   await Promise.all([closed(client), ...later]);

@@ -16,6 +16,7 @@ import {
 } from "@kvorum/base/node-internals";
 import { descriptorDuplicator } from "../../process/c-library.ts";
 import type { ConnectionStarts } from "../../tls/connection-starts.ts";
+import type { HandshakeThreads, MovedHandshake } from "../../tls/terminator.ts";
 import { ThreadHost, type TlsHandover } from "./thread-host.ts";
 import type { ThreadSocket } from "./thread-socket.ts";
 
@@ -25,7 +26,7 @@ import type { ThreadSocket } from "./thread-socket.ts";
  */
 export const MAX_HELLOS_PER_THREAD = 4;
 
-export class IoThreads {
+export class IoThreads implements HandshakeThreads {
   /** Resolves if a thread dies, which must stop the member. */
   readonly failure: Promise<Error>;
   hosts: readonly ThreadHost[] = [];
@@ -60,7 +61,6 @@ export class IoThreads {
     this.hosts = Array.from({ length: this.#count }, () => new ThreadHost(options));
   }
 
-  /** Makes a queue of handshakes wait while the threads are busy with earlier ones. */
   throttle(starts: ConnectionStarts): void {
     this.#throttled.add(starts);
     const maxCount = MAX_HELLOS_PER_THREAD * this.#count;
@@ -81,11 +81,7 @@ export class IoThreads {
     return socket;
   }
 
-  /**
-   * Moves a connection whose buffered input starts with a ClientHello, and starts the handshake.
-   * Returns false if it must stay on this thread.
-   */
-  moveTls(raw: Socket, tls: Omit<TlsHandover, "hello">): boolean {
+  moveTls(raw: Socket, tls: MovedHandshake): boolean {
     if (this.#move(raw, () => ({ ...tls, hello: takeBuffered(raw) })) === null) return false;
     this.#hellosCount++;
     return true;

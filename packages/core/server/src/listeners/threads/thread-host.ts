@@ -5,7 +5,7 @@ import type { SecureContextOptions } from "node:tls";
 import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { queueMicrotask } from "@kvorum/base/microtask";
 import { unreferencedTimers } from "@kvorum/base/system";
-import type { HandshakeListener } from "../../tls/handshaker.ts";
+import type { MovedHandshake } from "../../tls/terminator.ts";
 import {
   MAX_WRITE_BYTES,
   type OpenMessage,
@@ -26,11 +26,8 @@ const SMALL_WRITE_BYTES = 16 << 10;
 /** The interval of retries while the ring is full and the thread sends nothing. */
 const RETRY_MS = 1;
 
-export interface TlsHandover {
+export interface TlsHandover extends MovedHandshake {
   readonly hello: Uint8Array;
-  readonly requestsCertificate: boolean;
-  readonly context: SecureContextOptions;
-  readonly listener: HandshakeListener<ThreadSocket>;
 }
 
 export interface ThreadHostOptions {
