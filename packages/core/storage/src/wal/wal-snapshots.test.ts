@@ -111,3 +111,16 @@ test("LockedLog reads only the segments from a likely start, and finds the same 
   disk.damage(`${directory}/${needed}`, { offset: 400, mask: 1 });
   assert.throws(() => read([156]), { name: "CorruptionError" });
 });
+
+test("LockedLog verifies the entries after the last snapshot, even if they precede its record's segment", () => {
+  const disk = freshDisk();
+  const wal = create(disk);
+  for (let first = 1; first < 100; first += 10)
+    save(wal, entries(first, first + 9, 200), state(first));
+  wal.saveSnapshot({ ...at(5), confState: raftpb.createConfState() });
+  wal.sync();
+  wal.close();
+  disk.damage(`${directory}/${firstSegment}`, { offset: 3000, mask: 1 });
+  const options = { fileSystem: disk.fileSystem(), directory, likelyStarts: [90, 5] };
+  assert.throws(() => LockedLog.open(options), { name: "CorruptionError" });
+});
