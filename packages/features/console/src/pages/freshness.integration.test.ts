@@ -86,6 +86,9 @@ describe("every page", { skip: skipWithoutBrowser }, () => {
       await settled(page);
       const main = page.locator("main");
       await network.advanceUntil(main.getByText(await change()), "visible", STEP_MS);
+      // A part that has no data yet reports its own error.
+      const unloaded = main.locator(".loading, [role=alert]").or(main.getByText("Observing"));
+      await network.advanceUntil(unloaded, "hidden", STEP_MS);
 
       const notice = page.locator(".data-notice");
       await network.set("silent");

@@ -39,7 +39,7 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
         headers: { Authorization: `Basic ${btoa(`${ALICE.name}:${ALICE.password}`)}` },
       });
     assert.ok((await asAlice("DELETE", "range?prefix=app/")).ok);
-    assert.equal((await asAlice("DELETE", "range?from=%00")).status, 403);
+    assert.equal((await asAlice("DELETE", "range?all=true")).status, 403);
     assert.equal((await asAlice("GET", "audit")).status, 403);
     assert.equal((await asAlice("GET", "doctor")).status, 403);
     while (!readFileSync(logPath, "utf8").includes("/doctor")) await sleep(20);
