@@ -33,7 +33,6 @@ import { memberCountScenarios } from "./scenarios/member-counts.ts";
 import { memoryScenario } from "./scenarios/memory.ts";
 import { mutualTlsScenarios } from "./scenarios/mutual-tls.ts";
 import { plainApiScenarios } from "./scenarios/plain-api.ts";
-import { recoveryScenarios } from "./scenarios/recovery.ts";
 import type { Scenario } from "./scenarios/scenario.ts";
 import { slowDiskScenarios } from "./scenarios/slow-disk.ts";
 import { stalledDiskScenarios } from "./scenarios/stalled-disk.ts";
@@ -42,6 +41,7 @@ import { stormRecoveryScenarios } from "./scenarios/storm-recovery.ts";
 import { tlsStormScenario } from "./scenarios/tls-storm.ts";
 import { writeOverloadScenarios } from "./scenarios/write-overload.ts";
 import { surveyScenarios } from "./survey/all-suites.ts";
+import { recoveryScenarios } from "./survey/recovery.ts";
 
 export const allScenarios: readonly Scenario[] = [
   ...capacityScenarios,

@@ -139,13 +139,14 @@ export function describeExit(state: ExitState): string {
 
 /**
  * Returns the environment without the variables that etcd reads as flags. `ETCD_IO_THREADS` stays,
- * so that any test or search can run with I/O threads.
+ * so that any test or search can run with I/O threads. The tests' compile cache is omitted too, because
+ * its system calls would use up injected faults.
  */
 function cleanEnvironment(): NodeJS.ProcessEnv {
   const environment: NodeJS.ProcessEnv = {};
   for (const [name, value] of Object.entries(process.env)) {
     const isFlag = name.startsWith("ETCD_") && name !== "ETCD_IO_THREADS";
-    if (!isFlag && !name.startsWith("NODE_TEST")) environment[name] = value;
+    if (!isFlag && !/^NODE_(TEST|COMPILE_CACHE)/.test(name)) environment[name] = value;
   }
   return environment;
 }

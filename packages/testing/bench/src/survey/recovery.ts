@@ -8,8 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { findProgram } from "@kvorum/testkit";
 import { prefillPlan } from "../comparison.ts";
 import { runLoadProcess } from "../load-process.ts";
-import { GO_COMMANDS, Side } from "../survey/side.ts";
-import { putDuring } from "./background-puts.ts";
+import { putDuring } from "../scenarios/background-puts.ts";
 import {
   Figures,
   hashOf,
@@ -20,8 +19,9 @@ import {
   restoreArguments,
   revisionOf,
   start,
-} from "./large-store-fixture.ts";
-import type { Scenario } from "./scenario.ts";
+} from "../scenarios/large-store-fixture.ts";
+import type { Scenario } from "../scenarios/scenario.ts";
+import { GO_COMMANDS, Side } from "./side.ts";
 
 /** Lets the members finish the commits and checkpoints of the previous step. */
 const SETTLE_MS = 3000;
