@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { finishSteps } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { RequestError } from "@kvorum/proto";
-import { type Store } from "@kvorum/store";
+import type { Store } from "@kvorum/store";
 import { IndexCheckpoints } from "./index-checkpoints.ts";
 import type { SlicedJobs } from "./sliced-jobs.ts";
 

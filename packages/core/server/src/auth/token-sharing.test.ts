@@ -4,7 +4,7 @@ import { finishSteps } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { PeerRequestError } from "@kvorum/peer";
 import { SimulatedDisk } from "@kvorum/storage/testing";
-import { type SharedTokens } from "@kvorum/store";
+import type { SharedTokens } from "@kvorum/store";
 import { TokenSharing, type TokenSharingOptions } from "./token-sharing.ts";
 
 const TTL_MS = 60_000;

@@ -13,7 +13,7 @@ import {
   utf8ToBytes,
 } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
-import { type RecordSink } from "@kvorum/store";
+import type { RecordSink } from "@kvorum/store";
 import { open } from "lmdb";
 import type { BackendView } from "../backend/backend-port.ts";
 import { type BucketName, bucketNames, revisionKey } from "../backend/buckets.ts";

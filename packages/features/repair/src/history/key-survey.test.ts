@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES, finishSteps } from "@kvorum/base";
-import { type StoreRecords } from "@kvorum/offline";
+import type { StoreRecords } from "@kvorum/offline";
 import { revisionKey } from "@kvorum/storage";
 import { fillableGaps, surveyKeys } from "./key-survey.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { openStore } from "@kvorum/archive";
 import { bytesToUtf8, EMPTY_BYTES, finishSteps, utf8ToBytes } from "@kvorum/base";
-import { type StoreRecords } from "@kvorum/offline";
+import type { StoreRecords } from "@kvorum/offline";
 import { etcdserverpb, mvccpb, type raftpb } from "@kvorum/proto";
 import { LogSurvey, MemoryBackend, MemoryFileSystem, Wal } from "@kvorum/storage";
 import { RequestField, wrapRequest } from "@kvorum/store";

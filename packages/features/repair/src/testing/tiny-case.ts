@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { openStore } from "@kvorum/archive";
 import { EMPTY_BYTES, finishSteps, type SeededRandom, utf8ToBytes } from "@kvorum/base";
 import type { Session } from "@kvorum/feature-kit/command";
-import { type ExaminedStore, type StoreRecords } from "@kvorum/offline";
+import type { ExaminedStore, StoreRecords } from "@kvorum/offline";
 import { etcdserverpb, type Init, type raftpb } from "@kvorum/proto";
 import { bucketNames, LogSurvey, MemoryBackend, MemoryFileSystem, Wal } from "@kvorum/storage";
 import { RequestField, wrapRequest } from "@kvorum/store";
