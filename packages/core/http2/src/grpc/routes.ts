@@ -79,6 +79,8 @@ export interface UnaryCall extends CallContext {
    * it.
    */
   respondJoined(head: Uint8Array, body: Uint8Array): void;
+  /** Whether `respondJoined` keeps no reference to a body of this size. */
+  copiesBody?(sizeBytes: number): boolean;
   /**
    * Starts an OK response that consists of one message of `messageBytes` bytes. The handler
    * supplies the message in parts, so the whole message never has to be in memory. The call stays

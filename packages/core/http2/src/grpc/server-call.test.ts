@@ -91,6 +91,21 @@ test("respondJoined() sends two parts of any size as one message", () => {
   });
 });
 
+test("a body may be reused if copiesBody() is true, even while flow control delays it", () => {
+  for (const size of [50_000, 256 * 1024, 256 * 1024 + 1]) {
+    const { routes, calls } = kept();
+    const harness = peer(routes).request(1, KEEP);
+    const body = new Uint8Array(size).fill(2);
+    const expected = message(body.slice());
+    calls[0]!.respondJoined(new Uint8Array(0), body);
+    const isCopied = calls[0]!.copiesBody!(size);
+    assert.equal(isCopied, size <= 256 * 1024);
+    if (isCopied) body.fill(3);
+    harness.send(windowUpdate(0, 1 << 30), windowUpdate(1, 1 << 30));
+    assert.deepEqual(harness.data(1), expected);
+  }
+});
+
 test("respondInParts() streams one message and respects the client's flow control", () => {
   const { routes, calls } = kept();
   const harness = peer(routes);

@@ -444,6 +444,10 @@ export class ServerCall
     this.releaseSlot();
   }
 
+  copiesBody(sizeBytes: number): boolean {
+    return sizeBytes <= LONG_BODY_BYTES;
+  }
+
   respondInParts(messageBytes: number): void {
     if (!this.isOpen) return;
     assert(messageBytes > 0, "an empty message has no parts");

@@ -85,6 +85,7 @@ function registerRange(routes: GrpcRoutes, member: GrpcMember): void {
         return;
       }
       call.respondJoined(headers.field(response.revision, member.store.appliedTerm), response.body);
+      if (call.copiesBody?.(sizeBytes) === true) store.recycle(response);
       member.timing.rangeHeld(timeRange(true, sinceMs, startMs));
     } catch (error) {
       failCall(member, call, error);

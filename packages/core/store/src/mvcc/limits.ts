@@ -76,6 +76,8 @@ export const STREAM_CHUNK_BYTES = 128 * 1024;
  * array.
  */
 export const RESPONSE_COPY_BYTES = 64 * 1024;
+/** The largest response buffer that is kept for reuse. */
+export const RECYCLED_BYTES = 512 * 1024;
 
 /** A page of the index checkpoint is closed once it has this many bytes. */
 export const CHECKPOINT_PAGE_BYTES = 64 * 1024;

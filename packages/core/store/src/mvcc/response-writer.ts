@@ -7,7 +7,7 @@ import { copyBytes, EMPTY_BYTES } from "@kvorum/base";
 import { int64Size, writeCounter } from "@kvorum/proto";
 import type { RecordCopies } from "../backend-port.ts";
 import type { ByteSlab } from "./byte-slab.ts";
-import { RESPONSE_COPY_BYTES } from "./limits.ts";
+import { RECYCLED_BYTES, RESPONSE_COPY_BYTES, SLAB_BYTES } from "./limits.ts";
 import { type RecordFields, recordSize, writeRecordAt } from "./record.ts";
 
 const FIRST_BYTES = 4096;
@@ -16,6 +16,10 @@ export class ResponseWriter {
   #bytes: Uint8Array = new Uint8Array(FIRST_BYTES);
   #position = 0;
   readonly #slab: ByteSlab;
+  /** The dedicated buffer of the latest body, if it may be recycled. */
+  #lent: Uint8Array | null = null;
+  /** A recycled buffer. */
+  #spare: Uint8Array | null = null;
 
   constructor(slab: ByteSlab) {
     this.#slab = slab;
@@ -83,13 +87,40 @@ export class ResponseWriter {
     if (length === 0) return EMPTY_BYTES;
     this.#position = 0;
     if (length > RESPONSE_COPY_BYTES) {
-      const whole = this.#bytes.subarray(0, length);
+      const whole = this.#lend(this.#bytes, length);
       this.#bytes = new Uint8Array(FIRST_BYTES);
       return whole;
     }
-    const body = this.#slab.take(length);
+    const body =
+      length > SLAB_BYTES / 4
+        ? this.#lend(this.#allocate(length), length)
+        : this.#slab.take(length);
     body.set(this.#bytes.subarray(0, length));
     return body;
+  }
+
+  /**
+   * Reuses the memory of `body`, if it is the latest large result of `finish`. Nothing may read
+   * `body` afterwards. V8 counts each new buffer toward the next full garbage collection.
+   */
+  recycle(body: Uint8Array): void {
+    if (body.length <= SLAB_BYTES / 4 || body.buffer !== this.#lent?.buffer) return;
+    this.#spare = this.#lent;
+    this.#lent = null;
+  }
+
+  #lend(bytes: Uint8Array, length: number): Uint8Array {
+    this.#lent = bytes.length <= RECYCLED_BYTES ? bytes : null;
+    return bytes.subarray(0, length);
+  }
+
+  /** Returns at least `size` bytes, and at most twice as many, because a body retains them all. */
+  #allocate(size: number): Uint8Array {
+    const spare = this.#spare;
+    if (spare === null || spare.length < size || spare.length > 2 * size)
+      return new Uint8Array(size);
+    this.#spare = null;
+    return spare;
   }
 
   /** Discards the bytes at and after `position`. Used after a failure. */
@@ -103,7 +134,7 @@ export class ResponseWriter {
   reserve(count: number): void {
     const needed = this.#position + count;
     if (needed <= this.#bytes.length) return;
-    const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
+    const grown = this.#allocate(Math.max(needed, this.#bytes.length * 2));
     grown.set(this.#bytes.subarray(0, this.#position));
     this.#bytes = grown;
   }
