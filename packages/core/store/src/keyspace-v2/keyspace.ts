@@ -181,15 +181,13 @@ export class Keyspace {
    * leftover records may differ between members.
    */
   deleteLeftovers(nodesCount: number): void {
-    const { oldestPath } = this.#removed;
-    const isRecreated = oldestPath !== null && this.#lookUp(oldestPath) !== null;
     this.#removed.take(
       nodesCount,
       (node) => {
         this.#expiring.remove(node);
         this.#sizeBytes -= node.sizeBytes;
         // A new node may have replaced this one and its record.
-        if (!isRecreated || this.#lookUp(node.path) === null) this.#records.deleteNode(node.path);
+        if (this.#lookUp(node.path) === null) this.#records.deleteNode(node.path);
       },
       (index) => this.#records.deleteRemoval(index),
     );

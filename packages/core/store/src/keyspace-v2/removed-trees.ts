@@ -7,11 +7,10 @@
 
 import type { KeyspaceRecords } from "./keyspace-records.ts";
 import { REMOVED_AT_ONCE } from "./limits.ts";
-import { type ByteText, type TreeNode, treeOf } from "./tree-node.ts";
+import { type TreeNode, treeOf } from "./tree-node.ts";
 
 interface RemovedTree {
   readonly index: number;
-  readonly path: ByteText;
   readonly rest: Iterator<TreeNode, void>;
 }
 
@@ -20,11 +19,6 @@ export class RemovedTrees {
 
   get isEmpty(): boolean {
     return this.#trees.length === 0;
-  }
-
-  /** The path of the tree that `take` visits next, or null if there is none. */
-  get oldestPath(): ByteText | null {
-    return this.#trees[0]?.path ?? null;
   }
 
   /** Whether the tree has more than REMOVED_AT_ONCE nodes. Runs in bounded time. */
@@ -38,7 +32,7 @@ export class RemovedTrees {
   add(top: TreeNode, index: number, records: KeyspaceRecords): void {
     top.isRemoved = true;
     records.putRemoval(index, top.path);
-    this.#trees.push({ index, path: top.path, rest: treeOf(top) });
+    this.#trees.push({ index, rest: treeOf(top) });
   }
 
   /**
