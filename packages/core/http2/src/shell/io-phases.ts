@@ -7,6 +7,7 @@
  * that is the only one sending is served immediately.
  */
 
+import { referencedTimers } from "@kvorum/base/system";
 import { uninitialized } from "../core/byte-copy.ts";
 
 /** The input that can wait. A full buffer ends the read phase early. */
@@ -53,7 +54,7 @@ export class IoPhases {
     if (this.#links.at(-1) === link) this.#ends.pop();
     else this.#links.push(link);
     this.#ends.push(this.#usedBytes);
-    if (!this.#isScheduled) setImmediate(this.#endIteration);
+    if (!this.#isScheduled) referencedTimers.soon(this.#endIteration);
     this.#isScheduled = true;
     return true;
   }
