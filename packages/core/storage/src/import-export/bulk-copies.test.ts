@@ -169,7 +169,9 @@ async function exportEdited(reader: BboltReader, files: FileSystem): Promise<num
   view.delete("members", utf8ToBytes("old"));
   view.put("members", utf8ToBytes("new"), utf8ToBytes("!"));
   let copiedBytes = 0;
-  const base = { reader, onProgress: (doneBytes: number) => void (copiedBytes = doneBytes) };
+  const { isReachable } = finishSteps(validateBbolt(reader));
+  const onProgress = (doneBytes: number): void => void (copiedBytes = doneBytes);
+  const base = { reader, isReachable, onProgress };
   await exportBbolt({ view, base, fileSystem: files, path: "/db", timers });
   return copiedBytes;
 }
@@ -193,6 +195,26 @@ test("exportBbolt() copies the pages of a base, unless they have another size or
     assert.equal(await exportEdited(base, files), isCopied ? base.file.sizeBytes() : 0);
     checkEdited(new BboltReader(files.open("/db", "read")), view);
   }
+});
+
+test("exportBbolt() does not copy the deleted values in the free pages of a base", async () => {
+  const view = sample([700_000, ...sizesAround(300)]);
+  const secret = Buffer.from("a deleted secret");
+  const withSecret = new EditedView(view, { sizeBytes: 0 });
+  withSecret.put("members", utf8ToBytes("old"), Buffer.alloc(9000, secret));
+  const [first, second] = [new MemoryFileSystem(), new MemoryFileSystem()];
+  const hasSecret = ({ file }: BboltReader): boolean =>
+    Buffer.from(file.read(0, file.sizeBytes())).includes(secret);
+  await exportBbolt({ view: withSecret, fileSystem: second, path: "/source", timers });
+  // This export deletes the record, whose pages become free.
+  await exportEdited(new BboltReader(second.open("/source", "read")), first);
+  const base = new BboltReader(first.open("/db", "read"));
+  assert.ok(hasSecret(base));
+  assert.ok((await exportEdited(base, second)) > 0);
+  const copy = new BboltReader(second.open("/db", "read"));
+  checkEdited(copy, view);
+  assert.ok(!hasSecret(copy));
+  assert.ok(hasSecret(base));
 });
 
 test("after a power loss, a copy of a base is either complete or not a database", async () => {
