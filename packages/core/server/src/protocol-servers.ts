@@ -30,6 +30,8 @@ const MAX_ANNOUNCED_STREAMS = 10_000;
 const LIBRARY_PING_MIN_INTERVAL_MS = 300_000;
 /** File descriptors reserved for files, peers and listeners rather than client connections. */
 const RESERVED_DESCRIPTORS = 150;
+/** File descriptors that the event loop of each I/O thread opens. */
+const IO_THREAD_DESCRIPTORS = 6;
 /**
  * Wraps an exception from a handler that is not a request error. Such an exception indicates a bug,
  * and leaves the member in an unknown state.
@@ -116,7 +118,7 @@ function createHttp2(
     ...(onHttpRequest === null ? {} : { onHttpRequest }),
     servesPlainHttp: false,
     limits: {
-      maxConnections: maxClientConnections(),
+      maxConnections: maxClientConnections(config),
       maxReceiveMessageBytes: config.maxRequestBytes + GRPC_OVERHEAD_BYTES,
       maxConcurrentStreams: Math.min(config.maxConcurrentStreams, MAX_ANNOUNCED_STREAMS),
       pingMinIntervalMs: config.grpcKeepaliveMinTimeMs || LIBRARY_PING_MIN_INTERVAL_MS,
@@ -240,7 +242,7 @@ function descriptorLimit(): number {
   return readOpenFilesLimit(linuxFiles);
 }
 
-export function maxClientConnections(): number {
-  const limit = descriptorLimit();
+export function maxClientConnections({ ioThreads }: Pick<ServerConfig, "ioThreads">): number {
+  const limit = descriptorLimit() - ioThreads * IO_THREAD_DESCRIPTORS;
   return Number.isFinite(limit) ? Math.max(1, limit - RESERVED_DESCRIPTORS) : 65_535;
 }

@@ -118,7 +118,7 @@ async function start(
   logSettings(config, logger, isRestart);
   const names = new CachingResolver(ports);
   const ioThreads = createIoThreads(config, logger);
-  const listeners = createListeners(config, tls, maxClientConnections(), ioThreads);
+  const listeners = createListeners(config, tls, maxClientConnections(config), ioThreads);
   const listen = async (): Promise<void> => {
     for (const listener of listeners.all) await listener.listen();
   };
@@ -307,7 +307,7 @@ function prepareStartup(
     failures: metrics.extensionFailures,
     stopped: metrics.extensionStopped,
     tls,
-    maxConnections: maxClientConnections(),
+    maxConnections: maxClientConnections(config),
     httpRoutes,
   });
   return {

@@ -45,31 +45,35 @@ test("while accept() fails, a member serves existing clients, and later accepts 
   assert.notEqual(member.pid, null);
 });
 
-test("connections over the descriptor limit are closed, and existing ones are served", {
-  skip,
-}, async () => {
-  // The member reserves 150 of these file descriptors for files and peer connections.
-  const limit = 230;
-  await using member = await MemberProcess.start({
-    command: {
-      ...command!,
-      argv: ["sh", "-c", `ulimit -n ${limit}; exec "$0" "$@"`, ...command!.argv],
-    },
+for (const threadsCount of process.platform === "linux" ? [0, 2] : [0]) {
+  test(`connections over the descriptor limit are closed, and existing ones are served, with ${threadsCount} I/O threads`, {
+    skip,
+  }, async () => {
+    // The member reserves 150 of these file descriptors for files and peer connections, and 6 for each thread.
+    const reserved = 150 + 6 * threadsCount;
+    const limit = reserved + 80;
+    await using member = await MemberProcess.start({
+      flags: [`--io-threads=${threadsCount}`],
+      command: {
+        ...command!,
+        argv: ["sh", "-c", `ulimit -n ${limit}; exec "$0" "$@"`, ...command!.argv],
+      },
+    });
+    await using honest = await HonestClient.start(member.clientPort);
+    await honest.verify();
+    const crowd: Attacker[] = [];
+    for (let i = 0; i < 300; i++) crowd.push(await Attacker.connect(member.clientPort));
+    await honest.verify();
+    await crowd.at(-1)!.closed();
+    const open = crowd.filter(({ isClosed }) => !isClosed).length;
+    assert.ok(open < limit - reserved, `${open} connections beside the honest one`);
+    assert.ok(open > 50, `only ${open} connections were taken`);
+    for (const attacker of crowd) attacker.destroy();
+    await honest.verify();
+    using late = await RawClient.connect({ port: member.clientPort });
+    await late.invoke("KV/Put", { key: Buffer.from("late") });
   });
-  await using honest = await HonestClient.start(member.clientPort);
-  await honest.verify();
-  const crowd: Attacker[] = [];
-  for (let i = 0; i < 300; i++) crowd.push(await Attacker.connect(member.clientPort));
-  await honest.verify();
-  await crowd.at(-1)!.closed();
-  const open = crowd.filter(({ isClosed }) => !isClosed).length;
-  assert.ok(open < limit - 150, `${open} connections beside the honest one`);
-  assert.ok(open > 50, `only ${open} connections were taken`);
-  for (const attacker of crowd) attacker.destroy();
-  await honest.verify();
-  using late = await RawClient.connect({ port: member.clientPort });
-  await late.invoke("KV/Put", { key: Buffer.from("late") });
-});
+}
 
 test("wall-clock jumps of several hours do not affect clients, leases or watches", {
   skip,
