@@ -61,6 +61,67 @@ test("a merge keeps the stored spacing, digits and comments", () => {
   );
 });
 
+test("a YAML merge writes every scalar and key as it was written", () => {
+  const rest =
+    "mode: 0755\nzip: 01234\nf: 0.12345678901234567890\ne: 1e3\n443: +1\nnone:\ni: !!int 07\n";
+  assert.equal(
+    merged("a: 1\nb: 1\n", "a: 2\nb: 1\n", `b: 2\na: 1\n${rest}`),
+    `b: 2\na: 2\n${rest}`,
+  );
+  assert.equal(
+    merged("a: 1\nb: 1\n", `a: 1\nb: 1\n${rest}`, "b: 2\na: 1\n"),
+    `b: 2\na: 1\n${rest}`,
+  );
+});
+
+test("an edit of a YAML scalar's digits, quotes or tag is kept", () => {
+  for (const [before, after] of [
+    ["1.1", "1.10"],
+    ["644", "0644"],
+    ["yes", "'yes'"],
+    ["!Ref x", "!Sub x"],
+    ["!And [x]", "!Or [x]"],
+  ]) {
+    const text = merged(`v: ${before}\nb: 1\n`, `v: ${after}\nb: 1\n`, `b: 2\nv: ${before}\n`);
+    assert.equal(text, `b: 2\nv: ${after}\n`);
+  }
+  assert.equal(merged("v: x\nb: 1\n", "v: z\nb: 1\n", 'b: 2\nv: "x"\n'), "b: 2\nv: z\n");
+});
+
+test("a YAML merge loses no comment that one side has added", () => {
+  const base = "a: 1\nb: 1\n";
+  assert.equal(merged(base, "a: 2\nb: 1\n", "a: 1 # theirs\nb: 2\n"), "a: 2 # theirs\nb: 2\n");
+  assert.equal(merged(base, `${base}# new\nc: 1\n`, "a: 1\nb: 2\n"), "a: 1\nb: 2\n# new\nc: 1\n");
+  assert.equal(
+    merged(base, "a: 1 # mine\nb: 1\n", "a: 1\nb: 2\n"),
+    'no merge: the comment "# mine" would be lost',
+  );
+});
+
+test("an edit does not move to another YAML document, list item or quoted key", () => {
+  const item = (name: string, replicas = 1) =>
+    `  name: ${name}\n  x: 1\n  replicas: ${replicas}\n  z: 1\n`;
+  const stream = (...items: string[]) => items.join("---\n").replaceAll("  ", "");
+  const list = (...items: string[]) => items.map((one) => `-${one.slice(1)}`).join("");
+  const [a, b] = [item("a"), item("b")];
+  for (const join of [stream, list]) {
+    for (const theirs of [join(b, a), join(b)])
+      assert.match(
+        merged(join(a, b), join(item("a", 5), b), theirs),
+        /both edits change document 1$/,
+      );
+  }
+  assert.equal(
+    merged(stream(a, b), stream(item("a", 5), b), stream(a, item("b", 2))),
+    stream(item("a", 5), item("b", 2)),
+  );
+  const field = (name: string, middle = 2) => `"${name}":\n  - 1\n  - ${middle}\n  - 3\n`;
+  assert.equal(
+    merged(field("a") + field("b"), field("a", 9) + field("b"), field("b") + field("a")),
+    field("b") + field("a", 9),
+  );
+});
+
 test("YAML is not merged if an alias would carry the edit to another field", () => {
   const result = merged(
     "a: {x: 1}\nb: {x: 1}\n",

@@ -3,7 +3,15 @@
  * parsers are large, so import this module on first use.
  */
 
-import { canonical, json, type Path, type Syntax, type Tree, yaml } from "./documents.ts";
+import {
+  canonical,
+  json,
+  type Path,
+  type Syntax,
+  type Tree,
+  yaml,
+  yamlComments,
+} from "./documents.ts";
 import { detectFormat, isBinary } from "./formats.ts";
 import { mergeText } from "./merge-text.ts";
 
@@ -15,7 +23,8 @@ const MAX_COPIED_CHARACTERS = 200 << 20;
 
 export function merge(key: string, base: string, mine: string, theirs: string): MergeResult {
   if ([base, mine, theirs].some(isBinary)) return { reason: "the value is binary" };
-  const format = detectFormat(key, base);
+  const detected = detectFormat(key, base);
+  const format = detected === "text" && [base, mine, theirs].every(isBlockYaml) ? "yaml" : detected;
   const syntax = format === "json" ? json : yaml;
   const original = format === "text" ? null : syntax.parse(base);
   const byLines = mergeText(base, mine, theirs);
@@ -41,9 +50,21 @@ export function merge(key: string, base: string, mine: string, theirs: string): 
   // The merge by lines also keeps the comments and the layout that the user has changed.
   if (isRight(byLines)) return { text: byLines };
   const text = copied(syntax, mine, theirs, changes.mine);
-  return isRight(text)
-    ? { text }
-    : { reason: "your edit cannot be applied without changing other fields" };
+  if (!isRight(text))
+    return { reason: "your edit cannot be applied without changing other fields" };
+  const lost = syntax === yaml ? lostComment(base, mine, theirs, text) : undefined;
+  return lost === undefined ? { text } : { reason: `the comment "${lost}" would be lost` };
+}
+
+/** Finds the YAML that `detectFormat` misses, such as a list of objects or quoted keys. */
+const isBlockYaml = (text: string): boolean =>
+  !/^\s*[[{]/.test(text) && /:\s/.test(text) && yaml.parse(text) !== null;
+
+/** Returns a comment that one side has added, and that the merged text lacks. */
+function lostComment(base: string, mine: string, theirs: string, merged: string) {
+  const edited = yamlComments(mine).union(yamlComments(theirs));
+  const [lost] = edited.difference(yamlComments(base)).difference(yamlComments(merged));
+  return lost;
 }
 
 interface Changes {
@@ -88,8 +109,10 @@ function copied(
 }
 
 function namesOf(paths: readonly Path[], syntax: Syntax): string {
-  const names = paths.map(
-    (path) => path.slice(syntax === yaml ? 1 : 0).join(".") || "the whole value",
+  const names = paths.map((path) =>
+    syntax === yaml
+      ? path.slice(1).join(".") || `document ${path[0]}`
+      : path.join(".") || "the whole value",
   );
   const unnamed = names.length - MAX_NAMED_FIELDS;
   return names.slice(0, MAX_NAMED_FIELDS).join(", ") + (unnamed > 0 ? ` and ${unnamed} more` : "");
