@@ -92,10 +92,7 @@ export const keyScenarios: Scenarios = {
     await fixture.put({ [`${name}/a`]: "1" });
     await visit(`keys?prefix=${name}/`);
     await choose(context, "Prefix actions", "Delete prefix");
-    return {
-      change: () =>
-        fixture.put({ [`${name}/a`]: "2", [`${name}/b`]: "2" }).then(() => "Delete 2 keys"),
-    };
+    return writing(context, `${name}/a`);
   },
   async "import-keys"(context) {
     await openImport(context);

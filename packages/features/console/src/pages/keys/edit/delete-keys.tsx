@@ -1,4 +1,5 @@
 import { isKubernetesValue, KUBERNETES_PREFIX } from "@kvorum/key-formats/kubernetes";
+import { useState } from "preact/hooks";
 import type { Attempt } from "../../../api/timeout.ts";
 import { navigate } from "../../../navigation/router.ts";
 import { formatCount } from "../../../text/format.ts";
@@ -14,6 +15,7 @@ import { journal } from "../operations/stored-journal.ts";
 import { KeyPreview } from "./key-preview.tsx";
 import { useKubernetesGuard } from "./kubernetes-guard.tsx";
 import { OperationDialog, toastResult } from "./operation-dialog.tsx";
+import { SkippedKeys } from "./plan-preview.tsx";
 
 export const deleteKey = defineDialog({
   id: "delete-key",
@@ -31,7 +33,7 @@ export const deletePrefix = defineDialog({
   id: "delete-prefix",
   title: "Delete prefix",
   read: readSample,
-  // The deletion is conditional on the sample's revision, and skips the keys that have changed.
+  // The deletion is conditional on the first sample's revision, and skips the keys that have changed.
   basis: ({ hasKubernetes }) => hasKubernetes,
   render: (prefix, sample) =>
     sample.count === 0 ? (
@@ -57,7 +59,13 @@ function DeletePrefixDialog(props: {
   sample: Awaited<ReturnType<typeof readSample>>;
 }) {
   const { prefix, sample } = props;
-  const { entries, count, revision } = sample;
+  const { entries } = sample;
+  // A refresh must not extend the deletion to a value that was written after the dialog opened.
+  const [revision] = useState(sample.revision);
+  const { changed = [], unchanged = [] } = Object.groupBy(entries, (entry) =>
+    entry.revision > revision ? "changed" : "unchanged",
+  );
+  const count = sample.count - changed.length;
   const guard = useKubernetesGuard(sample.hasKubernetes);
   const remove = async ({ signal, progress }: Attempt) => {
     const operation = newOperation(
@@ -79,13 +87,17 @@ function DeletePrefixDialog(props: {
       isWide
       isDanger
       submitLabel={`Delete ${formatCount(count, "key")}`}
-      canSubmit={guard.isSatisfied}
+      canSubmit={count > 0 && guard.isSatisfied}
       action={remove}
     >
       <p class="muted">
         Until the history is compacted, you can restore the keys under Changes, Recently deleted.
       </p>
-      <KeyPreview entries={entries} count={count} />
+      <SkippedKeys
+        title={`Skipping ${formatCount(changed.length, "key")} that another client has changed.`}
+        keys={changed.map(({ key }) => key)}
+      />
+      {count > 0 && <KeyPreview entries={unchanged} count={count} />}
       {guard.fields}
     </FormDialog>
   );

@@ -17,7 +17,7 @@ import { KeyPreview } from "./key-preview.tsx";
 
 const kindOf = ({ before, value }: PlannedChange) => actionOf(before, value);
 
-function SkippedKeys(props: {
+export function SkippedKeys(props: {
   title: string;
   keys: readonly string[];
   children?: ComponentChildren;

@@ -78,6 +78,18 @@ describe("operations on many keys", { skip: skipWithoutBrowser }, () => {
     assert.deepEqual(await stored("s"), { ...numbered("svc/", 200), "svc/k170": "theirs" });
   });
 
+  test("a prefix's deletion skips a key that was written while its dialog was open", async (t) => {
+    await fixture.put(numbered("drop/", 3));
+    const page = await fixture.open(t, "keys?prefix=drop/");
+    await choose(page, "Prefix actions", "Delete prefix");
+    await shows(page, "Delete 3 keys");
+    await fixture.put({ "drop/k101": "theirs" });
+    await shows(page, "Skipping 1 key");
+    await submit(page, "Delete 2 keys");
+    await shows(page, "Deleted 2 keys, and skipped 1 (drop/k101)");
+    assert.deepEqual(await stored("drop/"), { "drop/k101": "theirs" });
+  });
+
   test("a lost response is counted, and the undo after a reload covers its keys", async (t) => {
     await fixture.put(numbered("old/", 200));
     const page = await fixture.open(t, "keys?prefix=old/");
