@@ -110,7 +110,11 @@ export function OperationsView() {
               </div>
               <State operation={operation} />
               {foreign.data?.has(operation.id) ? (
-                <span class="muted small">Made on another or an earlier cluster</span>
+                <span class="muted small">
+                  {operation.digest === undefined
+                    ? "Made with an earlier release"
+                    : "Made on another or an earlier cluster"}
+                </span>
               ) : (
                 foreign.data && <Actions operation={operation} oldest={data?.oldest ?? 0} />
               )}

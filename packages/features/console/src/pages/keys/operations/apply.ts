@@ -1,7 +1,7 @@
 /** Applies a plan, and records each request before it is sent, so that no transaction is lost. */
 
 import { applyTransaction, dueSteps, Outcome, type Store } from "@kvorum/key-formats/planner";
-import { Problem, withTitle } from "../../../api/problem.ts";
+import { isProblem, Problem, withTitle } from "../../../api/problem.ts";
 import { formatCount } from "../../../text/format.ts";
 import { inBatches } from "../data/batches.ts";
 import type { Cluster, StoredKey } from "./cluster.ts";
@@ -16,7 +16,7 @@ import {
   update,
 } from "./journal.ts";
 import { conflictKeyOf, countsOf, type Plan, type PlanOptions, planOperation } from "./plan.ts";
-import type { PlannedChange, Step } from "./steps.ts";
+import { expiryOf, type PlannedChange, type Step } from "./steps.ts";
 
 /** How often a key that the user has chosen to include is tried again after another conflict. */
 const INCLUDE_RETRIES = 3;
@@ -56,8 +56,8 @@ const bytesOf = (step: Step): number =>
   step.reduce((sum, { key, value }) => sum + 2 * key.length + (value?.length ?? 0), 0);
 
 /**
- * Applies the steps in order. Skips those whose keys another client has changed, and returns these
- * keys.
+ * Applies the steps in order. Skips those whose lease has expired or whose keys another client has
+ * changed, and returns the changed keys.
  * @param beforeWrite - receives the number of steps that are done. It can throw to stop.
  */
 export async function applyPlan(
@@ -92,7 +92,21 @@ export async function applyPlan(
   const due = await dueSteps(store, steps, outcome).catch((cause) => {
     throw withTitle("Nothing was changed, because the current state cannot be read.", cause);
   });
-  await inBatches(due, bytesOf, (batch) => applyTransaction(store, batch, false, outcome));
+  let leaseError: Problem | undefined;
+  const send = (batch: readonly Step[]): Promise<void> =>
+    applyTransaction(store, batch, false, outcome).catch(async (error: unknown) => {
+      if (!isProblem(error, "LeaseNotFound")) throw error;
+      const hasExpired = await expiryOf(
+        cluster,
+        batch.flat().map(({ lease }) => lease),
+      );
+      const alive = batch.filter((step) => !step.some(({ lease }) => hasExpired(lease)));
+      if (alive.length === batch.length) throw error;
+      leaseError = error;
+      await send(alive);
+    });
+  await inBatches(due, bytesOf, send);
+  if (leaseError && done() === 0) throw leaseError;
   return [...new Set(outcome.conflicts)];
 }
 

@@ -40,9 +40,13 @@ export function witnessOf(key: string, value: string, revision?: number): Witnes
   return { key, revision, digest: digestOf([[value]]) };
 }
 
-/** Returns false if that is unknown, because the history has been compacted. */
+/**
+ * An operation without a digest cannot prove its history, so it is treated as foreign. Returns false
+ * if the history has been compacted.
+ */
 export async function isFromOtherHistory(cluster: Cluster, operation: Operation): Promise<boolean> {
-  const { intent, prefixes, transactions, witness } = operation;
+  const { digest, intent, prefixes, transactions, witness } = operation;
+  if (digest === undefined) return true;
   if (witness === undefined) return false;
   const newest = Math.max(...transactions);
   if (newest > (await cluster.revision())) return true;

@@ -137,6 +137,29 @@ test("an operation from another history is neither undone nor continued", async 
   }
 });
 
+test("an operation that was recorded without a digest is neither undone nor continued", async () => {
+  const { model, journal, run, undo } = setUp(FOUR);
+  const { digest: _digest, witness: _witness, ...operation } = await run(rename("a/", "b/"));
+  journal.write([operation]);
+  assert.equal(await isFromOtherHistory(model, operation), true);
+  for (const one of [undo(operation), operation])
+    await assert.rejects(planOperation(model, journal, one), /another cluster/);
+});
+
+test("a key whose lease expires after the preview is skipped and named", async () => {
+  const { model, journal, start, plan } = setUp({ "a/1": "1", "a/3": "3" });
+  model.set({ "a/2": "2" }, "lease");
+  const deletedAt = model.set({ "a/1": null, "a/2": null, "a/3": null });
+  const [all, leased] = await Promise.all(
+    ["a/", "a/2"].map((prefix) => plan(start({ kind: "undelete", prefix, deletedAt }))),
+  );
+  model.revoke("lease");
+  await assert.rejects(finishPlan(model, journal, leased!), { code: "LeaseNotFound" });
+  await finishPlan(model, journal, all!);
+  assert.deepEqual(model.values(), { "a/1": "1", "a/3": "3" });
+  assert.deepEqual(latest(journal, all!.operation).skippedKeys, ["a/2"]);
+});
+
 test("the state and the titles follow each undo and redo", async () => {
   const { journal, run, start, apply } = setUp(FOUR);
   const renamed = await run(rename("a/", "b/"));
