@@ -22,6 +22,13 @@ test("an edit is not applied to another section with equal lines", () => {
   assert.equal(merge(text(3), text(0), text(3, 9)), text(0, 9));
 });
 
+test("an edit is not merged if the other side has swapped two sections", () => {
+  const section = (name: string, debug = "no") => `[${name}]\na=1\ndebug=${debug}\nb=2\n`;
+  const [staging, production] = [section("staging"), section("production")];
+  const mine = section("staging", "yes") + production;
+  assert.equal(merge(staging + production, mine, production + staging), null);
+});
+
 test("a merge contains each side's edits at their own positions", async () => {
   // Few distinct lines make many positions look alike.
   const line = fc.record({

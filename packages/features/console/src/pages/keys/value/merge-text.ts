@@ -12,7 +12,8 @@ interface Edit {
 
 /**
  * Three-way merge: applies the edits of both sides at their positions in `base`. A patch could
- * instead apply to equal lines in another section. Returns null if edits of the two sides touch.
+ * instead apply to equal lines in another section. Returns null if edits of the two sides touch, or
+ * if a side has moved a line.
  */
 export function mergeText(base: string, mine: string, theirs: string): string | null {
   const versions = [base, mine, theirs].map((text) => text.match(/[^\n]*\n|[^\n]+/g) ?? []);
@@ -28,6 +29,12 @@ export function mergeText(base: string, mine: string, theirs: string): string | 
 function mergeLines([base = [], mine = [], theirs = []]: string[][]): string[] | null {
   const [myEdits, theirEdits] = [editsOf(base, mine), editsOf(base, theirs)];
   if (!myEdits || !theirEdits) return null;
+  if (
+    myEdits.length > 0 &&
+    theirEdits.length > 0 &&
+    [myEdits, theirEdits].some((edits) => movesLine(base, edits))
+  )
+    return null;
   if (myEdits.some((a) => theirEdits.some((b) => a.from <= b.to && b.from <= a.to))) return null;
   const parts: string[][] = [];
   let position = 0;
@@ -36,6 +43,15 @@ function mergeLines([base = [], mine = [], theirs = []]: string[][]): string[] |
     position = to;
   }
   return [...parts, base.slice(position)].flat();
+}
+
+/** Sections that swap places look like an exchange of their headings, which would move the other side's edit. */
+function movesLine(base: string[], edits: Edit[]): boolean {
+  const added = new Set(edits.flatMap(({ lines }) => lines));
+  const copies = Map.groupBy(base, (line) => line);
+  return edits.some(({ from, to }) =>
+    base.slice(from, to).some((line) => added.has(line) && copies.get(line)!.length === 1),
+  );
 }
 
 /** Returns undefined if there are too many edits. */
