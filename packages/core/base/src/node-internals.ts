@@ -4,8 +4,8 @@
  * supporting the hook. A hook must either save a measured amount of time per request or provide
  * behavior that no public API offers.
  *
- * The timings are CPU time on Node.js 20. Socket timings are per round trip with a 100-byte request
- * and response. Such a round trip takes about 14 us through the public stream API.
+ * The timings are CPU time on Node.js 26. Socket timings are per round trip with a 100-byte request
+ * and response. Such a round trip takes about 24 us through the public stream API.
  */
 
 import type { Server as HttpServer } from "node:http";
@@ -32,15 +32,15 @@ function handleOf(socket: Socket | Server): StreamHandle | null {
 // Optimizations --------------------------------------------------------------------------------
 
 /**
- * Buffer's native latin1 decoder, which accepts any Uint8Array as `this`. It takes 75 ns per key;
- * wrapping the array in a Buffer to use the public method takes 200 to 300 ns.
+ * Buffer's native latin1 decoder, which accepts any Uint8Array as `this`. It takes 220 ns per key;
+ * wrapping the array in a Buffer to use the public method takes 350 to 550 ns.
  */
 export const { latin1Slice } = Buffer.prototype as unknown as {
   latin1Slice(this: Uint8Array, start: number, end: number): string;
 };
 
 /**
- * Makes a socket read into `buffer` and call `onRead` instead of emitting `data`, which saves 2 us.
+ * Makes a socket read into `buffer` and call `onRead` instead of emitting `data`, which saves 1.7 us.
  * The public `onread` option does the same, but only for outgoing connections. Returns false if the
  * caller must listen for `data` events instead.
  */
@@ -62,7 +62,7 @@ export function readIntoBuffer(
 
 /**
  * Writes without the stream's queue, and calls `done` synchronously if the kernel accepts everything.
- * Saves 0.4 us. Only one write may be in progress, and the caller must not also use `socket.write`.
+ * Saves 0.5 us. Only one write may be in progress, and the caller must not also use `socket.write`.
  */
 export function writeUnqueued(
   socket: Socket,
@@ -74,8 +74,8 @@ export function writeUnqueued(
 
 /**
  * Returns a getter for the socket's file descriptor. Writing to the descriptor with `fs.writeSync`
- * saves 0.5 us. The getter returns -1 for TLS sockets, on Windows, and once the descriptor may have
- * been closed and reused.
+ * lets the caller reuse its buffer without a copy, which `socket.write` does not. The getter returns
+ * -1 for TLS sockets, on Windows, and once the descriptor may have been closed and reused.
  */
 export function descriptorOf(socket: Socket): () => number {
   const isEncrypted = (socket as Partial<TLSSocket>).encrypted === true;
