@@ -21,6 +21,15 @@ for (const size of [50_000, 200_000]) {
     assert.deepEqual([second, third], [filled(size - 100, 2), filled(size, 3)]);
   });
 
+  test(`recycling an earlier body does not release a later one of ${size} bytes`, () => {
+    const writer = new ResponseWriter(new ByteSlab());
+    const earlier = respond(writer, size, 1);
+    const later = respond(writer, size, 2);
+    writer.recycle(earlier);
+    respond(writer, size, 3);
+    assert.deepEqual(new Set(later), new Set([2]));
+  });
+
   test(`recycling another array does not release a body of ${size} bytes`, () => {
     const writer = new ResponseWriter(new ByteSlab());
     const kept = respond(writer, size, 1);
