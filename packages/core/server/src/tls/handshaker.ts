@@ -30,7 +30,7 @@ export interface FinishedHandshake<S> {
   readonly version: string | null;
   /** The client's certificates, which have not been verified. */
   readonly peer: PeerSocket;
-  /** Tells the client why it is rejected. The caller then destroys the socket. */
+  /** Notifies the client of the reason. The caller then destroys the socket. */
   sendAlert(alert: number): void;
   /** Must be called before the socket is used. No alert can be sent afterwards. */
   proceed(): void;

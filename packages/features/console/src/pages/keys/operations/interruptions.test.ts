@@ -349,7 +349,7 @@ function withSteadyWriter(model: ModelCluster, hot: string): Cluster {
 
 for (const [title, intent] of Object.entries(INTENTS)) {
   if (title === "deletion of a key") continue;
-  test(`${title}: it and its undo finish beside a steady writer, and name its key`, async () => {
+  test(`${title}: it and its undo finish under concurrent writes, and name its key`, async () => {
     const { model, journal } = new Run(1, intent, false, { kind: "rejected", at: -1 });
     const isQuiet = ([key]: [string, string]) => !/\/[bd]/.test(key);
     const quiet = (values: Record<string, string>) =>
